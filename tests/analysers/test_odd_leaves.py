@@ -171,7 +171,7 @@ def in_failures(trait):
     with forced_reductions():
         failures = TwinFailures(Outcomes(net), requirements_of(net))
         failures.add(scenario_of(net, [], [FIRST]))
-        return failures.is_known(scenario_of(net, [], [ODD]))
+        return failures.try_to_skip(scenario_of(net, [], [ODD]))
 
 
 def under_picks(trait):

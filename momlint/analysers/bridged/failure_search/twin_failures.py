@@ -39,8 +39,8 @@ class TwinFailures:
         if (shape := self._shape(scenario)) is not None:
             self._known.add(shape)
 
-    def is_known(self, scenario: Scenario) -> bool:
-        """Return whether a recorded failure stands for this one."""
+    def try_to_skip(self, scenario: Scenario) -> bool:
+        """Skip a failure if a recorded one stands for it. Note that the proof then relies on twins, and return True."""
         if not self._known or self._shape(scenario) not in self._known:
             return False
         self._outcomes.applied["twin failures"] += 1

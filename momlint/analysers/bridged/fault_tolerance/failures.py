@@ -318,10 +318,10 @@ class Failures:
                 return False
             if not scenario.units or scenario.units in self._decided or _is_leaf(scenario, self._pruner):
                 return False
-            return not twins.is_known(scenario)
+            return not twins.try_to_skip(scenario)
 
         def is_known(scenario: Scenario) -> bool:
-            return scenario.failed in searched or scenario.units in self._decided or twins.is_known(scenario)
+            return scenario.failed in searched or scenario.units in self._decided or twins.try_to_skip(scenario)
 
         def report(drafts: list[Draft], scenario: Scenario) -> None:
             if not can_lose(scenario):

@@ -58,7 +58,7 @@ class RuleSearch:
         if net.topology.tolerate is not None:
             suspects = Suspects(self.outcomes, SuspectCriteria(self.requirements, self.normal, with_cuts=False))
             twins = TwinFailures(self.outcomes, self.requirements)
-            for number, scenario in enumerate(filterfalse(twins.is_known, suspects)):
+            for number, scenario in enumerate(filterfalse(twins.try_to_skip, suspects)):
                 if number >= MAX_FAILURES:
                     raise TooLarge
                 verdict = survival.after_tolerated(scenario, self.requirements)

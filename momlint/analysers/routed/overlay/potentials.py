@@ -1,13 +1,29 @@
 """Compute path costs in every colour, stored as base costs plus per-colour differences.
 
-The *potential* of (colour, destination, broker) is the cost of the routed path from that broker. It can differ from the
-base only at or upstream of a *turn*: an entry whose next hop changes or fails. For single-link failures, the number of
-such entries equals the total length of the base paths, regardless of the number of colours.
+Take the destination ``d`` of this network, whose links each cost 1. In one colour, the link between ``b`` and ``d``
+fails, and ``b`` sends to ``c`` instead:
 
-No path crosses a leaf. The transit brokers are therefore measured first, and a leaf only if it is a turn or the cost of
-its next hop changes.
+    a ── b ── d        broker                a  b  c
+          ╲  ╱         normal cost           2  1  1
+           c           cost in the colour    3  2  1
 
-`keys` defines the numbers *key*, *cell* and *column*. Here a cell counts from the first destination of a block, and a
+The *potential* of (colour, destination, broker) is the cost of the routed path from that broker. The *base* holds the
+normal costs. A *turn* is a routing entry whose next hop changes or fails, here that of ``b``. A potential can differ
+from the base only at a turn, or upstream of one, like that of ``a``. Only those entries are stored for a colour. For
+single-link failures, their number equals the total length of the base paths, regardless of the number of colours.
+
+`Potentials` computes them for all colours at once:
+
+1. Sum the normal costs along the normal next hops.
+2. List the turns, and the entries of the transit brokers that lead to one. The transit brokers are the *core*.
+3. Sum the cost of each such entry from turn to turn, until its path rejoins the base.
+4. Add the leaves. No path crosses one, so a leaf is affected only if it is a turn or the cost of its next hop changes.
+
+Steps 1 and 3 use *pointer doubling*: in each round, every entry adds the cost of the entry that it points to, and then
+takes over that entry's pointer. A path of n hops so needs log n rounds of array operations.
+
+The arrays number their entries as `keys` does: a *key* is (colour, destination, broker), a *cell* is (destination,
+broker), and a *column* is (colour, destination). Here a cell counts from the first destination of a block, and a
 *group* numbers the columns that have a turn.
 """
 
@@ -51,10 +67,14 @@ class Potentials:
     def __init__(self, overlay: Overlay, block: DestinationBlock, network: LinkData) -> None:
         self.overlay, self.block, self.costs = towards(overlay, block), block, network.costs
         self._network = network
+
+        # 1. The normal costs.
         hop = base_hops(overlay, block, network)
         hop_cost = _hop_costs(hop, network)
         self.base = _base_potentials(hop, hop_cost, block, network)
         self.is_shortest = _are_shortest(overlay, block, network.costs, self.base)
+
+        # 2. The turns, and the core's entries that lead to them.
         is_transit = np.ones(overlay.n, np.bool_) if overlay.transit is None else overlay.transit
         turns = _turns(self.overlay, network, block, hop)
         column, loc = overlay.keys.column_and_loc(turns)
@@ -65,9 +85,13 @@ class Potentials:
         subtrees = Subtrees(np.where(is_transit, hop, NO_HOP))
         #: The affected entries of the core: its turns, which `Upstream` calls marks, and the entries that lead to one.
         self._core = core = Upstream(subtrees, starts.size, group[at_transit], cell[at_transit])
-        #: The cost of each of those entries. An extra element serves index -1.
+
+        # 3. The costs in the core.
+        #: The cost of each entry in `_core`. An extra element serves index -1.
         self._core_value = np.append(self._core_potentials(turns[at_transit], hop_cost), self.costs.infinite)
         self._parts = [_Entries(core.group, core.cell, self._core_value[:-1])]
+
+        # 4. The costs of the leaves.
         if overlay.transit is not None:
             self._parts.append(self._leaves(np.where(is_transit, NO_HOP, hop), group[~at_transit], cell[~at_transit]))
 
