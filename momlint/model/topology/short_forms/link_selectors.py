@@ -74,7 +74,7 @@ def expand_links(expansion: Expansion, first_free: int) -> None:
             expansion.lose("links")
             continue
         if expander.is_shared:
-            matches = expander.matches(starts, first_free, meshed)
+            matches = expander.expand(starts, first_free, meshed)
             links += matches
             indices += range(first_free, first_free + len(matches))
             first_free += len(matches)
@@ -112,8 +112,11 @@ class _LinkExpander:
         # The keys of `alternatives` that have matched an end.
         self._used_keys: set[str] = set()
 
-    def matches(self, starts: _StartsByRow, first_index: int, meshed: _Meshed) -> list[LinkEntry]:
-        """Return the links of the entry. A mistake leaves none. A mesh shares the links of those in `meshed`."""
+    def expand(self, starts: _StartsByRow, first_index: int, meshed: _Meshed) -> list[LinkEntry]:
+        """Expand the entry to its links, and report its mistakes. A mistake leaves no link.
+
+        A mesh adds its links to `meshed`, and shares those that an earlier mesh has added.
+        """
         expansion, entry = self._expansion, self._entry
         used = sorted(set(variables_in(_attributes(entry))))
         by_key: dict[tuple[object, ...], _Pair] = {}
