@@ -1,7 +1,13 @@
-"""Skips a tolerated failure if exchanging twins turns it into one whose result is known.
+"""Searches one of several tolerated failures that differ only in the names of their brokers.
 
-The loss of the first uplink of ``shop-1`` then stands for that of each shop with the same links and clients. Such a
-loss moves nothing, so it adds no loop or duplicate either. If it stops a delivery, the exchange gives the findings.
+An *edge* is a broker that forwards nothing for others, such as a shop. Two edges are *twins* if they have the same
+links and clients, so that exchanging their names leaves the topology as it is.
+
+With 1,000 twin shops, the loss of the first uplink of ``shop-1`` has the same effect as that of ``shop-2``, with the
+names exchanged. Both failures have one *shape*: the first link of an edge of that kind. The caller searches the first
+failure, and records its shape. It then skips the other 999, or gets their findings by exchanging the names.
+
+No client or link moves to another broker when an edge or its link fails. So such a failure adds no loop or duplicate.
 """
 
 from __future__ import annotations
@@ -30,6 +36,7 @@ class TwinFailures:
 
     def __init__(self, outcomes: Outcomes, requirements: Sequence[Requirement]) -> None:
         self._outcomes, self._net, self._requirements = outcomes, outcomes.net, requirements
+        #: Knows the edges of the topology, and their links.
         self._leaves = outcomes.pruner.rim
         self._edges = TwinEdges(self._net, self._leaves, requirements)
         self._known: set[Hashable] = set()
@@ -61,7 +68,7 @@ class TwinFailures:
         if shape is None:
             return
         edge, _ = self._owner(scenario.failed[0])
-        # A finding names the first lost route. Between twins, the exchange would name another one.
+        # A finding names the first lost route. If twins send to each other, the renamed route may not be the first.
         if edge is None or self._has_routes_to_twins(edge):
             return
         for twin in self._single_failures[shape]:
@@ -86,7 +93,7 @@ class TwinFailures:
 
     def _shape(self, scenario: Scenario) -> Hashable | None:
         """Return a key that failures share if they differ only in twins, or None if this one stands for no other."""
-        # A group may hold one of two twins.
+        # A failure group may contain only one of two twins, and an exchange would then change the group.
         if any(unit.kind == "group" for unit in scenario.failed) or not self._applies:
             return None
         edges, parts = Numbering[int](), list[Hashable]()

@@ -1,4 +1,13 @@
-"""MOM307: report routes that deliver only because of the way in which momlint breaks a tie between next hops."""
+"""MOM307: report routes that deliver only because of the way in which momlint breaks a tie between next hops.
+
+``oslo`` can reach ``riga`` through ``bern`` or ``lima``, at the same cost. The other rules follow ``bern``, which comes
+first in ``brokers``. A real router may choose ``lima``, and the message can be lost there in two ways:
+
+- A static route at ``lima`` returns or drops it. The finding points at that route.
+- ``lima`` has failed, and the brokers keep their routes after a failure. The finding points at ``oslo``.
+
+This rule searches all ties in each colour, which is a failure scenario. It skips the topics that another rule refutes.
+"""
 
 from __future__ import annotations
 
@@ -45,7 +54,10 @@ def find(context: CheckContext) -> Iterator[Draft]:
 
 
 def _with_tolerated_failures(context: CheckContext) -> CheckContext:
-    """Add a colour for each tolerated failure that can break a fixed path. Routes that change have theirs already."""
+    """Return a context with a further colour for each tolerated failure that can break a path which stays fixed.
+
+    If the brokers find new routes after a failure, the context has the colours that it needs, and stays as it is.
+    """
     topology, overlay = context.topology, context.overlay
     routes_change = topology.heals or context.changes_kept_routes
     if topology.tolerate is None or routes_change or not context.is_whole("groups", "failures.tolerate"):
