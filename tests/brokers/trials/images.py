@@ -201,6 +201,8 @@ def _rabbitmq() -> Image:
     installation = Path(program("rabbitmq-server")).parents[1]
     pika = Path(importlib.import_module("pika").__file__).parent
     flags = "+S 1:1 +SDcpu 1:1 +SDio 2 +sbwt none +sbwtdcpu none +sbwtdio none"
+    # By default, `rabbitmqctl` reports a node as down if a busy machine delays the handshake by seven seconds.
+    flags += " -kernel net_setuptime 120"
     environment = {
         "HOME": "/var/lib/rabbitmq",
         "LANG": "C.UTF-8",
