@@ -60,7 +60,7 @@ _CHANGES: Final = re.compile(
 )
 #: The SHA-256 of the program of the job that ``render`` writes. It brings a broker to the definitions that its node
 #: loads anyway.
-_WRITTEN_PROGRAMS: Final = ("5967a33bcf9a9591bf0605a6e4465a271beffe0a725006d06c0eb3d05e5df2db",)
+_WRITTEN_PROGRAMS: Final = ("fde951049c5c44fe44b1fa8425200d8fb4fca74038c616dc5ba0e3e0fb307033",)
 
 
 def translate(words: Sequence[Scalar], read: Read) -> Setup | None:
