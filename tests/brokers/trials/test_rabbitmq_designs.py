@@ -1,11 +1,13 @@
-"""Runs RabbitMQ designs with clusters and restarts, and shows that each fails without one of its listed settings."""
+"""Runs RabbitMQ designs with changes, clusters and restarts, and shows that each fails without a listed setting."""
 
 import pytest
 import yaml
 
 from tests.brokers.trials.cases import Case, Edit, omitting, side_by_side
+from tests.brokers.trials.change_cases import Series, series_outcome
+from tests.support.budget import seeds
 
-pytestmark = [pytest.mark.slow, pytest.mark.release]
+pytestmark = pytest.mark.slow
 
 
 def federating_cluster(zones, topic_count=1):
@@ -70,13 +72,23 @@ def trials(request):
         yield started
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("name", SOUND)
 def test_the_files_of_a_design_keep_its_promises(name, trials):
     assert trials[name].result() is None
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("name", OMISSIONS)
 def test_a_design_fails_without_a_listed_setting(name, trials):
     fault = trials[name].result()
     assert fault is not None
     assert fault.kind == OMISSIONS[name][1], fault
+
+
+#: The first seed has two nodes, a shovel and a federation link. Its change narrows a durable topic, and adds a `never`.
+@pytest.mark.parametrize("seed", seeds(1, first=57))
+def test_running_brokers_follow_a_random_change(seed, tmp_path):
+    outcome, refused = series_outcome(Series(f"rabbitmq:{seed}", starts=1, servers=2), tmp_path)
+    assert outcome.fault is None
+    assert outcome.starts or refused

@@ -127,12 +127,6 @@ def test_the_files_of_a_design_keep_its_promises(name, trials):
     assert trials[name].result() is None
 
 
-#: The design of the first seed has two nodes, a shovel, a federation link, `durable` and `never`.
-@pytest.mark.parametrize("seed", seeds(1, first=10))
-def test_a_random_rabbitmq_design_keeps_its_promises(seed, tmp_path):
-    assert outcome(Case(("rabbitmq", seed)), tmp_path) is None
-
-
 @pytest.mark.release
 @pytest.mark.parametrize("product", ["rabbitmq", "kafka"])
 def test_a_starter_with_clusters_survives_each_kind_of_failure(product, tmp_path):
