@@ -31,7 +31,7 @@ def compared(run):
     return code, {(finding["code"], finding["file"]) for finding in json.loads(output)["findings"]}
 
 
-@pytest.mark.parametrize("product", ["mosquitto", "nats", "kafka"])
+@pytest.mark.parametrize("product", ["mosquitto", "nats", "rabbitmq", "kafka"])
 def test_an_ordinary_change_passes_without_a_note(run, product):
     first, *later = named_designs(product)
     render(run, first)

@@ -2,7 +2,6 @@
 
 import json
 import re
-import subprocess
 
 import pytest
 import yaml
@@ -338,22 +337,6 @@ def test_the_files_of_0_11_settle_the_names_of_gated_and_renaming_links(kind):
     del files["hub/definitions.json"]
     with pytest.raises(Refused, match=r"only the unedited `hub/definitions\.json`"):
         plan_of_files(design(*parts), files, Numbers())
-
-
-@pytest.mark.slow
-def test_base_knows_what_the_job_applies(run):
-    def text(links, topics):
-        return text_of(links, topics, CLUSTER | {"shop": {}}) + "deployment: deploy\ndesign: true\n"
-
-    links = [link(), link("federation", ["prices.#"], "hub shop")]
-    assert render(run, text(links, {"sales.eu.#": route(replicas=3)})).code == 0
-    for words in (["init"], ["add", "--all"], ["commit", "--message", "first"]):
-        identity = ["-c", "user.name=test", "-c", "user.email=test@example.invalid"]
-        subprocess.run(["git", *identity, *words], check=True, capture_output=True)
-    topics = {"sales.eu.#": route(replicas=5), "sales.us.#": {"publishers": ["shop"], "never": ["hub"]}}
-    assert render(run, text([link(topics=["sales.eu.#"])], topics)).code == 0
-    result = run("check", "topology.yaml", "--base", "HEAD", "--format", "concise")
-    assert (result.code, result.out) == (0, "")
 
 
 @pytest.mark.slow
