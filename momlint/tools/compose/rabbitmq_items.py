@@ -196,4 +196,4 @@ def retired_objects(earlier: RecordedPlan, items: Iterable[Item]) -> Mapping[str
 def _is_exception(earlier: RecordedPlan, path: str) -> bool:
     """Return whether an item is a binding of a gate. It must outlast the binding that leads to that gate."""
     broker, source, *others = name_parts(path)
-    return bool(others) and "alternate" in earlier[record.EXCHANGE].get(item_name(broker, source), {})
+    return bool(others) and "alternate" in earlier.get(record.EXCHANGE, {}).get(item_name(broker, source), {})

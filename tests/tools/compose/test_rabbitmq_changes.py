@@ -101,6 +101,12 @@ def test_a_narrower_filter_keeps_every_queue_and_retires_the_wider_bindings(kind
     assert folder.retired("hub") == ["binding sales queue sales #"]
 
 
+def test_a_design_without_an_exchange_of_its_own_retires_its_bindings():
+    folder = Folder([link(topics=["amq.topic.#"])], {"amq.topic.#": route()})
+    assert folder.change([link(topics=["amq.topic.eu.#"])], {"amq.topic.eu.#": route()}) == []
+    assert folder.retired("shop") == ["binding amq.topic queue to-hub #"]
+
+
 def test_the_job_removes_what_any_earlier_run_has_planned_and_once_for_each_addition():
     folder = Folder([link(topics=["sales.#", "a.#"])])
     for topics in (["b.#"], [], ["a.#"], []):
