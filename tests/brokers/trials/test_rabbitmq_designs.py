@@ -1,11 +1,17 @@
 """Runs RabbitMQ designs with changes, clusters and restarts, and shows that each fails without a listed setting."""
 
+from contextlib import ExitStack
+
 import pytest
 import yaml
 
 from tests.brokers.trials.cases import Case, Edit, omitting, side_by_side
 from tests.brokers.trials.change_cases import Series, series_outcome
+from tests.brokers.trials.designs import write_design
+from tests.brokers.trials.project import Project
+from tests.brokers.trials.trial import write_files
 from tests.support.budget import seeds
+from tests.support.timing import HANG_SECONDS
 
 pytestmark = pytest.mark.slow
 
@@ -64,6 +70,13 @@ OMISSIONS = {
     ),
 }
 
+#: Leaves a node as if it had been booting while another node imported the virtual host.
+STOP_VIRTUAL_HOST = """
+    rabbit_vhosts:disable_reconciliation(),
+    [{_, Child, _, _}] = supervisor:which_children(rabbit_vhost_sup_sup),
+    ok = supervisor:terminate_child(rabbit_vhost_sup_sup, Child).
+"""
+
 
 @pytest.fixture(scope="module")
 def trials(request):
@@ -92,3 +105,16 @@ def test_running_brokers_follow_a_random_change(seed, tmp_path):
     outcome, refused = series_outcome(Series(f"rabbitmq:{seed}", starts=1, servers=2), tmp_path)
     assert outcome.fault is None
     assert outcome.starts or refused
+
+
+@pytest.mark.release
+def test_the_job_starts_a_virtual_host_that_a_node_has_missed(tmp_path):
+    command = write_files(write_design(SHOVEL, tmp_path), tmp_path / "written")
+    with ExitStack() as stack:
+        project = Project(tmp_path / "written", tmp_path, stack)
+        assert project.up(HANG_SECONDS)
+        assert project.run("shop", ["rabbitmqctl", "eval", STOP_VIRTUAL_HOST]).wait(HANG_SECONDS) == 0
+        assert "vhost '/' is down" in project.run_on_host(command).stdout
+        project.apply(tmp_path / "written")
+        assert project.up(HANG_SECONDS)
+        assert project.run_on_host(command).returncode == 0
