@@ -29,7 +29,7 @@ from momlint.readers.products.nats.packaging.signatures import SIGNATURES
 _STREAM_COMMAND = r"(?s:.{0,2000}?)[ \"'](?:stream|str|s)[\s\"',-]+(?:add|create|new|edit|update)\b"
 
 #: The SHA-256 of ``create-streams.sh`` in each release that has written it as a fixed program.
-_WRITTEN_JOBS = ("c79471fffe607e3fd1dd907c2cd40c56f803629365187c3a6b04f27dbc9ac343",)
+_WRITTEN_JOBS = ("a5016dbf8a9a13a8da2f82d548933fa7e95e8d4b153d9a358b9ff2235996d45d",)
 
 
 def _has_chart_values(name: str, data: bytes) -> bool:
