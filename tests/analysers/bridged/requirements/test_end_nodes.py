@@ -152,7 +152,7 @@ def test_a_takeover_needs_the_address_and_the_rights_at_the_standby() -> None:
     project.topology["failures"] = {"scenarios": {"down": ["b1"]}, "takeover": {"b1": ["b2"]}}
     assert "client-failover" not in assumed(project)
     project.files["b2/mosquitto.conf"] += "acl_file /mosquitto/config/acl\n"
-    project.files["b2/acl"] = "user books\ntopic read refunds\n"
+    project.files["b2/acl"] = "user shop\ntopic write #\nuser books\ntopic read refunds\n"
     assert faults(checked(project)) == [("MOM803", "topic read refunds")]
     project.dial(project.books, "b1")
     assert faults(checked(project)) == [("MOM803", "MQTT_SERVERS")]
