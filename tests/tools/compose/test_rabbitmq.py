@@ -105,6 +105,8 @@ def test_a_link_dials_the_hosts_of_an_external_broker(run):
 
 
 RENAMED = '"sales.eu.#": {publishers: [shop], subscribers: [hub], arrives_as: "sales.one.eu.#"}'
+SALES_LINK = link("shovel", 'topics: ["sales.#"]')
+IDLE_LINK = '{from: hub, to: shop, kind: shovel, topics: ["amq.default.#"]}'
 RENAMING = 'topics: [{filter: "sales.#", strip: sales., add: sales.one.}]'
 
 
@@ -119,6 +121,7 @@ RENAMING = 'topics: [{filter: "sales.#", strip: sales., add: sales.one.}]'
         (design(link("shovel"), "amq.fanout.a: {publishers: [shop], subscribers: [hub]}"), "amq", "not a topic"),
         (design(link("shovel"), "to-hub.a: {publishers: [shop], subscribers: [hub]}"), "to-hub", "cannot tell a queue"),
         (design(link("shovel"), brokers='hub: {version: "3.12"}'), "version", "from 3.13"),
+        (design(f"{SALES_LINK}\n  - {IDLE_LINK}"), "{from: hub", "names no exchange or queue that this link"),
     ],
 )
 def test_a_key_that_no_file_holds_is_refused(run, text, key, reason):

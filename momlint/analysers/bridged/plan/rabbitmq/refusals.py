@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
-from itertools import combinations
+from itertools import combinations, product
 from typing import Final
 
 from momlint.analysers.bridged.plan.design import Design, Refusal
@@ -125,10 +125,23 @@ def design_refusals(design: Design, links: Sequence[PlannedLink]) -> Iterator[Re
     yield from _guard_refusals(design)
     yield from _transit_refusals(design, links)
     yield from _choice_refusals(links)
-    yield from _topic_refusals(design)
+    # A refused topic may be the reason why a link has nothing to carry.
+    yield from [*_topic_refusals(design)] or _idle_link_refusals(design, links)
     for number, broker in enumerate(design.topology.brokers):
         if not broker.external:
             yield from _node_refusals(broker.id, servers_of(design, number))
+
+
+def _idle_link_refusals(design: Design, links: Sequence[PlannedLink]) -> Iterator[Refusal]:
+    """Yield a refusal for each link that selects nothing, unless the files connect its ends anyway."""
+    brokers = design.topology.brokers
+    connected = {ends for own in links if own.content.feeds for ends in product(own.sources, own.targets)}
+    for planned in links:
+        source, target = planned.sources[0], planned.targets[0]
+        is_written = not (brokers[source].external or brokers[target].external)
+        if is_written and (source, target) not in connected and not planned.content.rewriting:
+            reason = f"the design names no exchange or queue that this link carries from `{brokers[source].id}`"
+            yield Refusal(planned.link.place, reason, "remove the link, or add an entry for one of its topics")
 
 
 def _guard_refusals(design: Design) -> Iterator[Refusal]:
