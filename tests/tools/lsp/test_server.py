@@ -480,7 +480,8 @@ def test_unsaved_config_map_is_checked(tmp_path: Path) -> None:
 @pytest.mark.slow
 def test_a_written_folder_is_compared_with_its_design(tmp_path: Path) -> None:
     (tmp_path / "topology.yaml").write_text(shops())
-    assert render_compose(str(tmp_path / "topology.yaml"), None, str(tmp_path / "deploy"), ReadingOptions()) == 0
+    design, folder = str(tmp_path / "topology.yaml"), str(tmp_path / "deploy")
+    assert render_compose(design, None, folder, ReadingOptions(), allows_loss=False) == 0
     bridge = "deploy/shop-1/mosquitto.conf"
 
     async def scenario(editor: Editor) -> None:
