@@ -19,7 +19,11 @@ def test_the_design_is_proved_and_its_certificate_verifies(run, monkeypatch, rel
 
 @pytest.mark.parametrize(
     ("options", "codes"),
-    [((), {"MOM501", "MOM504", "MOM803"}), (("--baseline", "regions-baseline.json"), set())],
+    [
+        ((), {"MOM501", "MOM504", "MOM803"}),
+        (("--baseline", "regions-baseline.json"), set()),
+        (("--baseline", "regions-baseline-da2db9bb9.json"), set()),
+    ],
 )
 def test_the_baseline_hides_the_same_findings(run, monkeypatch, options, codes):
     monkeypatch.chdir(RELEASES / "8f24b25ef")

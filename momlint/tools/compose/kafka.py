@@ -339,7 +339,7 @@ def _published_examples(design: Design) -> Iterator[tuple[str, str]]:
 
 def _memory_note(project: Project) -> str:
     gigabytes = math.ceil(_MEMORY_GB * sum(not service.runs_once for service in project.services))
-    return f"Each broker and worker has a heap of {_HEAP_MB} MB. Together they need about {gigabytes} GB of memory."
+    return f"Each container has a Java heap of {_HEAP_MB} MB. Together they need about {gigabytes} GB of memory."
 
 
 def _addresses(cluster: PlannedCluster) -> list[str]:
