@@ -121,7 +121,7 @@ def decode(data: bytes) -> tuple[Text, list[Problem], bool]:
     characters become U+FFFD, and the first of each kind is reported. A file without a byte order mark is binary if it
     has both zero bytes and undecodable bytes.
     """
-    encoding = _encoding_of(data)
+    encoding = json.detect_encoding(data)  # JSON and YAML 1.2 have the same rules.
     problems: list[Problem] = []
     try:
         decoded = data.decode(encoding)
@@ -141,14 +141,9 @@ def decode(data: bytes) -> tuple[Text, list[Problem], bool]:
     return text, problems, True
 
 
-def _encoding_of(data: bytes) -> str:
-    """Return the encoding that the first four bytes show. JSON and YAML 1.2 have the same rules."""
-    return json.detect_encoding(data[:4].ljust(4))
-
-
 def with_control_characters(data: bytes) -> str:
     """Return the text that `decode` gives, but replace only the bytes that cannot be decoded."""
-    return data.decode(_encoding_of(data), "replace")
+    return data.decode(json.detect_encoding(data), "replace")
 
 
 def replaced_character(data: bytes, offset: int) -> str | None:
