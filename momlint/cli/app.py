@@ -11,6 +11,7 @@ import typer
 from momlint.cli.commands import checking, converting, fixing, reference, simulating, tracing, viewing
 from momlint.cli.commands.help_pages import Command, Group
 from momlint.cli.console import complain
+from momlint.cli.exits import INTERRUPTED
 from momlint.version import __version__
 
 # click's UsageError. Some typer versions bundle click and others depend on it, so there is no fixed import path.
@@ -107,6 +108,9 @@ def run(arguments: Sequence[str]) -> int:
             usage = error.ctx.get_usage().splitlines() if error.ctx is not None else []
             complain(*usage, f"momlint: error: {error.format_message()}")
         return int(error.exit_code)
+    if code == INTERRUPTED:
+        # typer returns this code in place of the exception.
+        raise KeyboardInterrupt
     return code if isinstance(code, int) else 0
 
 
