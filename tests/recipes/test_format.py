@@ -15,7 +15,7 @@ FORMAT = r"""
 import re
 
 from momlint.readers.formats.containers import Container
-from momlint.readers.formats.filesystem import ContainerFiles, Paths, host_mount, open_source
+from momlint.readers.formats.filesystem import ContainerFiles, ContainerPaths, host_mount, open_source
 from momlint.readers.formats.model import Project, Service
 from momlint.source.values import Scalar
 
@@ -36,7 +36,7 @@ def _project(source, access):
             project.problems.append(image.unknown("the image"))
             continue
         files = ContainerFiles([host_mount(path.value, file, access)], "/", access)
-        container = Container(name.sourced(), image.value, (), (), {}, Paths(files, project.problems), ())
+        container = Container(name.sourced(), image.value, (), (), {}, ContainerPaths(files, project.problems), ())
         networks = {source.file: frozenset([name.value])}
         project.services.append(Service(name.value, container, files, networks=networks))
     return project

@@ -39,6 +39,7 @@ def mosquitto_passwords(files):
     """Let every peer log in with a password in place of its certificate."""
     files = _edited(files, ".conf", r"require_certificate true\nuse_identity_as_username true\n", "")
     files = _edited(files, ".conf", r"^acl_file .*\n", r"\g<0>password_file /mosquitto/config/passwords\n")
+    files = _edited(files, ".conf", r"^remote_username .*\n", "")
     login = rf"remote_username \1\nremote_password {PASSWORD}\n"
     files = _edited(files, ".conf", r"^bridge_certfile /run/secrets/(.*)\.pem\nbridge_keyfile .*\n", login)
     lists = {name: re.findall(r"(?m)^user (.*)", text) for name, text in files.items() if name.endswith("/acl")}
@@ -68,7 +69,8 @@ def nats_passwords(files):
     remote = re.compile(r'urls: \[.*\]\n *tls \{\n *cert_file: "/run/secrets/(.*)\.pem"')
     for name in [name for name in files if name.endswith(".conf")]:
         files[name] = remote.sub(lambda match: match[0].replace("://", f"://{match[1]}:{PASSWORD}@"), files[name])
-    return _edited(files, ".sh", "nats --server ", f"nats --user operator --password {PASSWORD} --server ")
+    login = f"      NATS_USER: operator\n      NATS_PASSWORD: {PASSWORD}\n"
+    return _edited(files, "compose.yaml", r"^      NATS_CA: .*\n", rf"\g<0>{login}")
 
 
 def rename_nats(files):

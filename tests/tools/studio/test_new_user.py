@@ -39,7 +39,7 @@ def test_the_kafka_cluster(browser, tmp_path):
         for zone in "bc":
             submit(browser, "broker", name=f"kafka-{zone}", cluster="main", zone=zone)
         ends = {"publishers": ["main"], "subscribers": ["main"]}
-        submit(browser, "topic", name="orders", **ends, replicas="2", min_insync_replicas="2")
+        submit(browser, "topic", name="orders", **ends, replicas="2", min_insync_replicas="2", durable="Yes")
         submit(browser, "tolerance", zones="1")
         assert "MOM504" in text(browser, "#findings")
         save(browser)
