@@ -19,6 +19,7 @@ from momlint.cli import main
 from momlint.run.workers import expected
 from momlint.run.workers.expected import expected_seconds
 from momlint.source import read_source
+from tests.run.workers.processes import INTERRUPTIBLE
 from tests.support.budget import SCALE
 from tests.support.paths import CHECKOUT
 from tests.support.timing import HANG_SECONDS, work_seconds
@@ -139,7 +140,7 @@ def test_nusmv_stops_with_momlint(tmp_path: Path, how: signal.Signals, options: 
     folder = tmp_path / "tmp"
     folder.mkdir()
     process = subprocess.Popen(
-        [sys.executable, "-m", "momlint", "check", str(tmp_path / "x.mom.yaml"), "--engine", "nusmv", *options],
+        [sys.executable, "-c", INTERRUPTIBLE, "check", str(tmp_path / "x.mom.yaml"), "--engine", "nusmv", *options],
         env={**os.environ, "PYTHONPATH": str(CHECKOUT), "MOMLINT_NUSMV": str(program), "TMPDIR": str(folder)},
         stdout=subprocess.DEVNULL,
         stderr=subprocess.DEVNULL,

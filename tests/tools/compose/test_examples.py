@@ -49,7 +49,7 @@ def test_an_example_renders_if_it_is_proved(run, compose, example):  # noqa: F81
         assert_compose_accepts(compose)
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_the_fleet_of_the_readme_renders(run, compose):  # noqa: F811
     estate = re.search(r'title="estate.yaml"\n(.*?)```', (ROOT / "README.md").read_text(), re.DOTALL)[1]
     ran = render(run, estate)
