@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from momlint.cli.drafting.starters import starter
 from tests.tools.compose.designs import render, shops
 
 pytestmark = pytest.mark.usefixtures("empty_folder")
@@ -175,3 +176,20 @@ def test_a_change_that_deletes_the_list_drops_the_comparison(run):
     output = run("check", "--base", "HEAD").out
     assert "MOM857" in output
     assert "`deploy` has lost its list" in output
+
+
+@pytest.mark.slow
+def test_an_edited_job_invents_no_broker_and_is_not_proved(run):
+    """Only the written program is known, so the edited one has calls with unknown servers."""
+    render(run, starter("nats"))
+    edit("deploy/create-streams.sh", "set -e\n", "set -e\necho start\n")
+    assert check(run) == (3, [])
+
+
+@pytest.mark.slow
+def test_a_script_that_names_a_further_server_differs_from_the_design(run):
+    render(run, starter("nats"))
+    Path("deploy/more.sh").write_text(
+        "#!/bin/sh\nnats --server nats://other:4222 stream add X --subjects x --defaults\n"
+    )
+    assert check(run) == (1, [("MOM855", "deploy/more.sh", "the broker `other` is not in the design")])

@@ -26,7 +26,7 @@ class BrokerComparison:
         self.odd: dict[int, Hashable] = {broker: ("broker", sides.name(broker)) for broker in self._missing}
         for broker, (owner, node) in sorted(sides.nodes.items()):
             process = sides.processes[broker]
-            if process not in designed and not (node.external or owner.family.is_proxy):
+            if process not in designed and not (node.external or owner.family.is_proxy or sides.is_guessed(broker)):
                 self._extra.setdefault(process, broker)
                 self.odd[broker] = "broker", process
         self._extra_in_any_case = {name.casefold(): name for name in self._extra}

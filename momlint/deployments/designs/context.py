@@ -220,6 +220,14 @@ class Sides:
         """Return whether unread input may hold further brokers or links."""
         return any(effect & _HIDES_LINKS for effect in self._gaps.values())
 
+    def is_guessed(self, broker: int) -> bool:
+        """Return whether only a script that was not fully evaluated names a broker. It may mean a designed one."""
+        owner, node = self.nodes[broker]
+        effect = self._gaps.get(owner.file_of(node.at))
+        if effect is None or not effect & _HIDES_LINKS:
+            return False
+        return any(service.unmanaged for service in self.services_of([owner.id]))
+
     @cached_property
     def has_unread_routes(self) -> bool:
         """Return whether the brokers have links that were not read. The verdict is then always incomplete."""
