@@ -122,6 +122,15 @@ def test_a_duplicate_fails_only_the_entries_that_refuse_it():
     assert states == {"prices": "fails", "news": "holds", "stock": "holds"}
 
 
+def test_the_loop_of_another_topic_hides_no_duplicate_from_an_entry():
+    ring = "{from: a, to: b, topics: [news]}, {from: b, to: hq, topics: [news]}, {from: hq, to: [a, b]}"
+    news = "  news: {publishers: [hq], subscribers: [a], duplicates: allow}\n"
+    write({"topology.yaml": TWICE.replace("{from: hq, to: [a, b]}", ring) + news})
+    report = check()
+    assert {entry.topic: entry.state for entry in report.verdict.requirements}["prices"] == "fails"
+    assert [finding.code for finding in report.findings if finding.severity == "error"].count("MOM804") == 1
+
+
 @pytest.mark.every_case
 @pytest.mark.parametrize(("files", "expected"), [(FORKED, 1), (UNREAD, 3)], ids=["duplicate", "gap"])
 def test_broker_files_fail_only_with_a_requirement(files, expected):

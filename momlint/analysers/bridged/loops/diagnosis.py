@@ -406,16 +406,20 @@ def _is_queue_federation(cycle: _Cycle) -> bool:
     return cycle.net.language.facts.has_exchanges and cycle.topic.startswith(DEFAULT_EXCHANGE)
 
 
-def duplicates(outcomes: Outcomes, adviser: Adviser, looping: Set[str]) -> tuple[list[Draft], set[str]]:
+def duplicates(
+    outcomes: Outcomes, adviser: Adviser, reported: Set[str], looping: Set[str] = frozenset()
+) -> tuple[list[Draft], set[str]]:
     """Return the MOM804 findings for duplicate delivery, and the connections involved.
 
-    Paths that diverge over the same connections share a finding. Duplicates caused by a loop are skipped.
+    Paths that diverge over the same connections share a finding. Skip the duplicates over the connections in `reported`.
+    The finding of a loop covers those over its `looping` connections, unless they fail an entry by themselves.
     """
     causes: list[tuple[list[str], tuple[object, ...], Duplicate, int]] = []
     groups = _Groups()
     for analysed in outcomes.analysed:
         for duplicate, copies, differing in duplicates_of(outcomes, analysed):
-            if not looping.isdisjoint(differing):
+            is_covered = not looping.isdisjoint(differing) and not _fails_without_loop(outcomes, duplicate)
+            if is_covered or not reported.isdisjoint(differing):
                 continue
             groups.join(differing)
             rank = sum(map(len, duplicate.ways)), analysed.topic_class.origin, duplicate.spot[0]
@@ -425,7 +429,7 @@ def duplicates(outcomes: Outcomes, adviser: Adviser, looping: Set[str]) -> tuple
         by_root.setdefault(groups.root(differing[0]), []).append((duplicate, copies))
     trials = AnchorTrials(outcomes)
     involved = {connection for differing, *_ in causes for connection in differing}
-    renamed = renamed_duplicates(outcomes, {*looping, *involved})
+    renamed = renamed_duplicates(outcomes, {*reported, *looping, *involved})
 
     def describe(root: str) -> Draft:
         group = by_root[root]
@@ -434,7 +438,7 @@ def duplicates(outcomes: Outcomes, adviser: Adviser, looping: Set[str]) -> tuple
         own = {name for name in involved if groups.root(name) == root}
         draft = replace(draft, duplicated=draft.duplicated.union(*(renamed.entries.get(name, ()) for name in own)))
         connections = with_substitutes(outcomes.net, own)
-        remaining = partial(duplicate_paths, outcomes, connections, looping)
+        remaining = partial(duplicate_paths, outcomes, connections, {*reported, *looping} - own)
         fault = ForwardingFault(
             copy_paths, anchor, [duplicate.analysed.topic_class for duplicate, _ in group], remaining
         )
@@ -442,6 +446,15 @@ def duplicates(outcomes: Outcomes, adviser: Adviser, looping: Set[str]) -> tuple
 
     drafts = [*within_limit(outcomes.net, by_root, describe)]
     return [*drafts, *renamed.drafts], involved | renamed.involved
+
+
+def _fails_without_loop(outcomes: Outcomes, duplicate: Duplicate) -> bool:
+    """Return whether an entry of ``topics`` refuses a second copy of topics that do not loop."""
+    analysed = duplicate.analysed
+    if analysed.class_outcome.cycles or analysed.class_outcome.growth:
+        return False
+    entries = refusing_entries(outcomes.classes, analysed.topic_class, *duplicate.spot, frozenset())
+    return next(entries, None) is not None
 
 
 def _is_forest(net: BridgedNetwork) -> bool:

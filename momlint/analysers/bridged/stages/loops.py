@@ -57,7 +57,7 @@ def check_loops(context: BridgedContext) -> Loops:
     if request.is_trial and loop_drafts:
         return Loops(conclusions, looping, is_stopped=True)
 
-    duplicate_drafts, duplicating = diagnosis.duplicates(outcomes, context.adviser, looping)
+    duplicate_drafts, duplicating = diagnosis.duplicates(outcomes, context.adviser, leaf_nodes.reported, in_loops)
     replays = () if looping else _replayed_backlogs(context)
     conclusions += context.finish((*_assumed_of_duplicates(context), *duplicate_drafts, *replays))
 
