@@ -259,7 +259,10 @@ DESIGNS = {
         "  witness: {cluster: main, zone: c, roles: [controller]}\n",
         "",
         "MOM504",
-        [Edit("main/*", r",\d+@witness:9093", ""), Edit("compose.yaml", r"(?m)^  witness:\n(    .*\n)+", "")],
+        [
+            Edit("main/*", r",\d+@witness:9093", ""),
+            Edit("compose.yaml", r"(?m)^  witness:\n(    .*\n)+|^ +witness: .*\n", ""),
+        ],
         ("without k-", "undelivered"),
     ),
     "kafka-unmirrored-standby": Rejected(
