@@ -33,7 +33,9 @@ def reproduce(settings: Settings) -> Iterator[Result]:
 
 def _three_brokers() -> Iterator[Result]:
     yield compared("5.1.2", "clients move, match and return", "holds", verdict("three-brokers/topology.yaml"))
-    false = {finding.data["specification"] for finding in errors("three-brokers/slip.yaml")}
+    # The printed formula holds, because no run meets its premise. That is another error.
+    refutations = (finding for finding in errors("three-brokers/slip.yaml") if finding.rule == "spec-false")
+    false = {finding.data["specification"] for finding in refutations}
     printed, bracketed = ("fails" if name in false else "holds" for name in ("as-printed", "with-brackets"))
     yield compared("5.1.2", "failover formula as printed", "holds", printed)
     yield Result("5.1.2", "the same formula with brackets", "none", bracketed, None, "brackets")
