@@ -29,7 +29,7 @@ from momlint.readers.products.nats.packaging.signatures import SIGNATURES
 _STREAM_COMMAND = r"(?s:.{0,2000}?)[ \"'](?:stream|str|s)[\s\"',-]+(?:add|create|new|edit|update)\b"
 
 #: The SHA-256 of ``create-streams.sh`` in each release that has written it as a fixed program.
-_WRITTEN_JOBS = ("a5016dbf8a9a13a8da2f82d548933fa7e95e8d4b153d9a358b9ff2235996d45d",)
+_WRITTEN_JOBS = ("ac95a76dbfd8ab7ef1b9bbdc4d66e81b18b11e2d8f3ecea64296c28e3d5bfe6c",)
 
 
 def _has_chart_values(name: str, data: bytes) -> bool:
