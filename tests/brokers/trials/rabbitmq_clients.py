@@ -31,7 +31,9 @@ _PLAIN_PORTS = (5672, 15672, 15692)
 _HAS_REPLICAS = """
     IsWhole = fun(Queue) ->
         [{online, Online}, {members, Members}] = rabbit_amqqueue:info(Queue, [online, members]),
-        length(Online) >= max(%d, length(Members))
+        {resource, _, _, Name} = amqqueue:get_name(Queue),
+        IsPlanned = lists:member(unicode:characters_to_list(Name), %s),
+        length(Online) >= length(Members) andalso (not IsPlanned orelse length(Online) >= %d)
     end,
     Try = fun(_) -> lists:all(IsWhole, rabbit_amqqueue:list_by_type(quorum)) orelse ok =/= timer:sleep(1000) end,
     true = lists:any(Try, lists:seq(1, 10)).
@@ -179,11 +181,16 @@ class RabbitClients(SocketClients):
         return super().is_settled() and all(map(self._has_all_members, clusters))
 
     def _has_all_members(self, cluster: str) -> bool:
-        """Return whether each quorum queue has the fewest replicas that an entry states, and all are online."""
+        """Return whether all replicas are online, and each planned quorum queue has the fewest that an entry states.
+
+        The queue of a removed link keeps its messages, and the replicas that it had.
+        """
         nodes = self.services_of(cluster)
         stated = [entry.replicas for entry in self.promises.entries if entry.replicas]
         needed = min(len(nodes), *stated or [1])
-        return self._controls(nodes[0], "eval", _HAS_REPLICAS % needed)
+        planned = [queue["name"] for queue in self._definitions(nodes[0]).get("queues", ())]
+        planned += (link.queue for link in self._federations_from(cluster))
+        return self._controls(nodes[0], "eval", _HAS_REPLICAS % (json.dumps(planned, ensure_ascii=False), needed))
 
     def _controls(self, node: str, *arguments: str) -> bool:
         """Run ``rabbitmqctl``, and return whether it succeeds."""

@@ -65,7 +65,15 @@ OMISSIONS = {
     ),
     "delivery_mode": (Case(SHOVEL, restarts=True, client_kind=omitting("delivery_mode")), "not durable"),
     "durable": (
-        Case(SHOVEL, Edit("shop/*.json", '("to-office", "durable"): true', r"\1: false"), restarts=True),
+        Case(
+            SHOVEL,
+            [
+                Edit("shop/*.json", '("to-office", "durable"): true', r"\1: false"),
+                # The job would refuse such a queue before the trial can lose its messages.
+                Edit("apply_plan.erl", r"\[error\(\{exists_with_another_type_or_lifetime.*\n", ""),
+            ],
+            restarts=True,
+        ),
         "not durable",
     ),
 }
