@@ -411,7 +411,7 @@ def duplicates(
 ) -> tuple[list[Draft], set[str]]:
     """Return the MOM804 findings for duplicate delivery, and the connections involved.
 
-    Paths that diverge over the same connections share a finding. Skip the duplicates over the connections in `reported`.
+    Paths that diverge over the same connections share a finding. Skip those over the `reported` connections.
     The finding of a loop covers those over its `looping` connections, unless they fail an entry by themselves.
     """
     causes: list[tuple[list[str], tuple[object, ...], Duplicate, int]] = []
