@@ -25,9 +25,12 @@ _GROUPS = {
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(items):
-    """Keep the tests that share brokers together."""
+    """Keep the tests that share brokers together. Start the lengthy ones first, and side by side."""
+    items.sort(key=lambda item: item.get_closest_marker("lengthy") is None)
     for item in items:
-        if "shared_plane" in item.fixturenames:
+        if item.get_closest_marker("lengthy"):
+            item.add_marker(pytest.mark.xdist_group(f"lengthy-{items.index(item)}"))
+        elif "shared_plane" in item.fixturenames:
             item.add_marker(pytest.mark.xdist_group("control-plane"))
         elif Path(__file__).parent in item.path.parents:
             item.add_marker(pytest.mark.xdist_group(_GROUPS.get(item.path.stem, item.path.stem)))

@@ -94,6 +94,7 @@ def test_running_brokers_follow_their_design(name, trials):
 
 
 @pytest.mark.release
+@pytest.mark.lengthy
 @pytest.mark.parametrize("product", PRODUCTS)
 def test_the_ordinary_changes_are_applied_by_jobs_that_are_killed_half_way(product, tmp_path):
     outcome, refused = series_outcome(Series(f"named:{product}", interrupts=True), tmp_path)
@@ -102,6 +103,7 @@ def test_the_ordinary_changes_are_applied_by_jobs_that_are_killed_half_way(produ
 
 
 @pytest.mark.release
+@pytest.mark.lengthy
 @pytest.mark.parametrize("product", PRODUCTS)
 @pytest.mark.parametrize("folder", ["pair", "starter"])
 def test_a_folder_of_0_11_keeps_its_messages_and_loses_its_logins(folder, product, tmp_path):

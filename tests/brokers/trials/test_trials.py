@@ -128,12 +128,14 @@ def test_the_files_of_a_design_keep_its_promises(name, trials):
 
 
 @pytest.mark.release
+@pytest.mark.lengthy
 @pytest.mark.parametrize("product", ["rabbitmq", "kafka"])
 def test_a_starter_with_clusters_survives_each_kind_of_failure(product, tmp_path):
     assert outcome(Case(product), tmp_path) is None
 
 
 @pytest.mark.release
+@pytest.mark.lengthy
 @pytest.mark.parametrize("product", ["rabbitmq", "kafka"])
 @pytest.mark.parametrize("seed", seeds(1))
 def test_a_random_design_of_a_costly_product_keeps_its_promises(product, seed, tmp_path):
