@@ -96,7 +96,7 @@ _OF_ROUTERS: Final = {
 }
 _OF_LINKS: Final = {
     "first-connection": Wording(
-        "A promise begins once the links have first connected, and the topics, queues and streams exist",
+        "Publishers start after the topics, queues and streams exist, and any links have first connected",
         "A broker keeps nothing for a link or a queue that it does not know yet",
     ),
     "accepted-loops": Wording(

@@ -109,7 +109,7 @@ def _next_steps(written: Written) -> Iterator[str]:
     tolerate = written.design.topology.tolerate
     if losses := [noun for key, noun in _LARGER_THAN_MACHINE.items() if tolerate and key in tolerate.key_places]:
         lost = joined(losses, "or")
-        yield f"Compose runs them on one machine, so it cannot keep the promise to survive the loss of {lost}."
+        yield f"Compose runs all brokers on one machine, so they cannot survive the loss of {lost}."
     sentence = f"Clients log in with the certificates in `{folder.rstrip('/')}/{SECRETS_FOLDER}`, which Git ignores."
     if project.publish_command:
         yield f"{sentence} To try one, run this in `{folder}`:"
