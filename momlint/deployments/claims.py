@@ -45,6 +45,8 @@ def add_claims(result: FileResult, opened: Opened) -> None:
         if loaded.topology is not None:
             nodes = sum(not broker.external for broker in loaded.topology.brokers)
             add_proof(result.proof, counted_servers(network, nodes, _only_requested(opened)))
+            inner_nodes = sum(broker.part_of is not None for broker in loaded.topology.brokers)
+            add_proof(result.proof, Proof(inner_nodes=inner_nodes))
         if part.checked and (links := _links_between_projects(network, opened)):
             add_proof(result.proof, Proof(assumed={"one-kubernetes-cluster": links}))
         for checked in part.checked:

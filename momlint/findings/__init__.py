@@ -500,6 +500,8 @@ class Proof:
     #: The number of servers of each product, and of the brokers in `Summary` that they run.
     servers: dict[str, int] = field(default_factory=dict)
     server_nodes: int = 0
+    #: The brokers in `Summary` that only model a step inside a server, such as a stream or a divert.
+    inner_nodes: int = 0
     #: The topics that those servers declare, and the topics and queues that their clients name.
     named_topics: int = 0
     named_queues: int = 0

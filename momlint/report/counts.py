@@ -90,7 +90,7 @@ def _of_deployments(proof: Proof, brokers: int, links: int, deployments: int, *,
         scope = f" in {counted(deployments, 'deployment')}" if deployments > 1 else ""
         return joined([*products, *parts, *_external(proof, verbose=verbose), *others]) + scope
     if brokers > resources:
-        parts.insert(0, counted(brokers - resources - len(proof.external), "broker"))
+        parts.insert(0, counted(brokers - resources - len(proof.external) - proof.inner_nodes, "broker"))
     parts += [counted(links, "link"), *_external(proof, verbose=verbose)]
     return f"{counted(deployments, 'deployment')}: {', '.join(parts)}"
 

@@ -13,7 +13,7 @@ from momlint.findings import Problem, ProvedStatement, Related
 from momlint.model.facts.choices import SeparateReplicas
 from momlint.model.facts.stores import PlacedPods
 from momlint.model.network.addresses import Address
-from momlint.model.network.hop_facts import Connection, Feature, Prerequisite
+from momlint.model.network.hop_facts import Connection, ContainerNetworks, Feature, Prerequisite
 from momlint.model.network.locations import At
 from momlint.model.network.model import Client, ClientId, Listener, Node, Route
 from momlint.model.network.protocols import Family
@@ -186,6 +186,8 @@ class Broker(BrokerView):
     separate_replicas: SeparateReplicas | None = None
     #: The kind and name of the Kubernetes object that starts it.
     started_by: tuple[str, str] | None = None
+    #: Set for a Compose service whose networks are all known.
+    networks: ContainerNetworks | None = None
 
     def with_problems(self, *problems: Problem) -> Broker:
         """Return the broker with further problems."""

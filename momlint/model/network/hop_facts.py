@@ -10,6 +10,7 @@ import enum
 from collections.abc import Mapping
 from typing import NamedTuple
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Related
 from momlint.findings.verdict import Condition
 from momlint.model.network.addresses import Address
@@ -97,6 +98,8 @@ class Connection(NamedTuple):
     login_at: At | None = None
     #: The id of a broker whose address it learns at run time. It then belongs to the routes at `at` to that broker.
     peer: str = ""
+    #: The path to the `peer`, if the packaging closes it.
+    path: NetworkPath | None = None
     #: Whether no setting mentions TLS. A client library then uses none, unless the application's code enables it.
     omits_tls: bool = False
     #: Whether its protocol works without SASL, and no setting shows that it uses SASL.
@@ -171,3 +174,21 @@ class NetworkPath(NamedTuple):
     doubt: str = ""
     #: Whether the doubt is that a client's address means a broker outside the files.
     may_be_elsewhere: bool = False
+
+
+class ContainerNetworks(NamedTuple):
+    """The real names of all networks of a Compose service. `setting` locates them."""
+
+    service: str
+    names: frozenset[str]
+    setting: Related
+
+    def closed_path(self, target: ContainerNetworks) -> NetworkPath | None:
+        """Return the closed path to another service, or None if the two share a network."""
+        if not self.names.isdisjoint(target.names):
+            return None
+        advice = "add a network that only these two services join, and keep their other networks"
+        if not (self.names and target.names):
+            advice = "replace `network_mode: none` with a network that only these two services join"
+        reason = phrase("no-shared-network", source=self.service, target=target.service)
+        return NetworkPath(is_open=False, reason=reason, advice=advice, settings=(self.setting, target.setting))

@@ -10,6 +10,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple, TypeAlias
 
+from momlint.base.phrasing import listed
+from momlint.model.network.hop_facts import ContainerNetworks
 from momlint.source.values import Scalar
 
 #: The other protocols of a Service's port. The name of a port has no capitals, so it is never one of these.
@@ -164,3 +166,10 @@ class Placement:
     missing_ports: Mapping[tuple[str, int], Scalar] = field(default_factory=dict)
     #: Set for a Compose service whose networks are all known.
     membership: NetworkMembership | None = None
+
+    def container_networks(self, service: str) -> ContainerNetworks | None:
+        """Return the networks of a service in this network stack, or None unless all of them are known."""
+        if self.membership is None:
+            return None
+        label = f"`{service}` is on {listed(self.membership.networks) or 'no network'}"
+        return ContainerNetworks(service, frozenset(self.networks), self.membership.at.related(label))

@@ -137,7 +137,7 @@ class Remotes:
         is_read = broker.id not in self._unread and target.id not in self._unread
         return Remote(
             self.peers,
-            resolution=Resolution("found"),
+            resolution=Resolution("found", path=connection.path),
             broker=target,
             port=port,
             listener=_common_listener(listeners),

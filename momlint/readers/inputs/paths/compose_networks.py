@@ -11,7 +11,6 @@ from momlint.model.network.hop_facts import NetworkPath
 from momlint.model.network.peers import Resolution
 from momlint.readers.checks.certainty import UNREAD_COMPOSE_SERVICE
 from momlint.readers.formats.model import Project
-from momlint.readers.formats.reachability import NetworkMembership
 from momlint.readers.inputs.groups.idle_gaps import may_answer
 from momlint.readers.inputs.paths.ends import PackagedBroker, PackagedEnd, broken_connection
 from momlint.readers.inputs.paths.repository import Repository
@@ -30,7 +29,8 @@ def separate_networks(
     own, other = source.placement.membership, target.placement.membership
     if own is None or other is None or own is other or source.endpoint.sees_other_service(host):
         return None
-    if not source.placement.networks.keys().isdisjoint(target.placement.networks):
+    own_networks, other_networks = (end.placement.container_networks(end.name) for end in (source, target))
+    if own_networks is None or other_networks is None or (path := own_networks.closed_path(other_networks)) is None:
         return None
     doubt = _network_doubt(source, repository)
     # Another project can join a network that has a fixed name.
@@ -40,7 +40,7 @@ def separate_networks(
     # Services that run the same code often copy all its variables, and join only the networks that they need.
     if not doubt and own.dependencies and own.dependencies.isdisjoint(other.names):
         doubt = f"`{source.name}` does not use this setting, as its `depends_on` suggests"
-    return broken_connection(source, target, _closed(source, own, target, other)._replace(doubt=doubt))
+    return broken_connection(source, target, path._replace(doubt=doubt))
 
 
 def no_way_out(source: PackagedEnd, host: str, repository: Repository) -> NetworkPath | None:
@@ -102,22 +102,3 @@ def _network_doubt(source: PackagedEnd, repository: Repository) -> str:
     if repository.around(source).mentions(rb"\bnetwork +connect\b"):
         return "`docker network connect` adds a network"
     return ""
-
-
-def _closed(
-    source: PackagedEnd, own: NetworkMembership, target: PackagedBroker, other: NetworkMembership
-) -> NetworkPath:
-    """Return the closed path between two services. `own` has the networks of `source`, `other` those of `target`."""
-    settings = tuple(
-        membership.at.related(f"`{end.name}` is on {listed(membership.networks) or 'no network'}")
-        for end, membership in ((source, own), (target, other))
-    )
-    advice = "add a network that only these two services join, and keep their other networks"
-    if not (own.networks and other.networks):
-        advice = "replace `network_mode: none` with a network that only these two services join"
-    return NetworkPath(
-        is_open=False,
-        reason=phrase("no-shared-network", source=source.name, target=target.name),
-        advice=advice,
-        settings=settings,
-    )

@@ -156,6 +156,7 @@ def read_service(
         doubt=doubt_about_container(container),
         placed=service.placed,
         started_by=service.started_by,
+        networks=service.container_networks(service.name),
     )
     for fault in project.start_faults:
         broker = _with_start_fault(broker, fault)

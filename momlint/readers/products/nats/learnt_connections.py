@@ -8,16 +8,19 @@ connections.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from typing import Final
 
 from momlint.base.phrasing import phrase
 from momlint.model.network.addresses import Address
-from momlint.model.network.hop_facts import Connection, Mismatch, RefusalWording
+from momlint.model.network.hop_facts import Connection, Mismatch, NetworkPath, RefusalWording
 from momlint.model.network.users import UNKNOWN_CREDENTIALS
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.nats.meshes import Meshes, block_at
 from momlint.readers.products.nats.server import server_of
 from momlint.readers.products.nats.stated_values import StatedValues, may_admit
 from momlint.readers.products.nats.values import block_of
+
+_MAY_BE_ROUTED: Final = "the host routes between their networks, or `docker network connect` joins them"
 
 
 def learnt_connections(
@@ -30,6 +33,8 @@ def learnt_connections(
         for address in server_of(broker).routes
         for other in meshes.servers_at(broker, address)
     }
+    # A listed route without a path has its own finding, and keeps its servers from learning of the others.
+    cut_clusters = {meshes.clusters.of[broker.id] for broker in meshes.brokers if _has_closed_route(meshes, broker)}
     for broker in meshes.brokers:
         gateways = {gateway.name and gateway.name.text for gateway in server_of(broker).gateways}
         for other in meshes.meshes.around(broker):
@@ -40,7 +45,35 @@ def learnt_connections(
                 kind, name = "gateway", server_of(other).gateway
                 is_learnt = name is not None and gateways.isdisjoint((None, name.text))
             if is_learnt and all(_listens(server, kind) for server in (broker, other)):
-                yield broker, _connection(broker, other, kind, values, meshes.linker.peers.name_of(other))
+                connection = _connection(broker, other, kind, values, meshes.linker.peers.name_of(other))
+                if kind == "cluster" and meshes.clusters.of[broker.id] not in cut_clusters:
+                    connection = connection._replace(path=_closed_path(broker, other, meshes))
+                yield broker, connection
+
+
+def _has_closed_route(meshes: Meshes, broker: BrokerBuilder) -> bool:
+    paths = (meshes.linker.peers.resolution(broker, address).path for address in server_of(broker).routes)
+    return any(path is not None and path.is_open is False for path in paths)
+
+
+def _closed_path(broker: BrokerBuilder, other: BrokerBuilder, meshes: Meshes) -> NetworkPath | None:
+    """Return the closed path of a learnt route between two services of one project that share no network.
+
+    Without ``advertise``, a server is known by the IP address of its container.
+    """
+    if broker.project != other.project or any(map(_may_advertise, (broker, other))):
+        return None
+    own, others = (meshes.linker.peers.brokers[server.id].networks for server in (broker, other))
+    if own is None or others is None or (path := own.closed_path(others)) is None:
+        return None
+    # A server on two networks is known by only one of its addresses, so a shared network alone may not be enough.
+    advice = "put both services on one network, and list one of them in the other's routes"
+    return path._replace(advice=advice, doubt=_MAY_BE_ROUTED)
+
+
+def _may_advertise(broker: BrokerBuilder) -> bool:
+    block = block_of(server_of(broker).settings, "cluster")
+    return not broker.is_fully_read or block.get("advertise", "cluster_advertise") is not None
 
 
 def _listens(broker: BrokerBuilder, kind: str) -> bool:

@@ -6,8 +6,9 @@ import pytest
 
 from tests.readers.checks.hops.chains import standings
 from tests.readers.products.linked_pairs import LOGIN, RIGHT, WRONG, nats_pair, nats_project
+from tests.readers.products.nats.seeded_networks import seeded_networks
 from tests.readers.products.reported_faults import CERTAINLY_REFUSED, found
-from tests.support.repositories import check, codes, write
+from tests.support.repositories import check, codes, run, write
 
 TLS = 'tls {cert_file: "/certs/cert.pem", key_file: "/certs/key.pem"}'
 HUB = "leafnodes {port: 7422}\n"
@@ -198,6 +199,35 @@ def test_a_learnt_route_is_refused_only_if_both_directions_fail(third, expected)
     assert set(found(seeded_cluster(third))) == ({*CERTAINLY_REFUSED} if "broken" in expected else set())
     assert handshake("edge", "third") == expected
     assert handshake("edge", "hub") == handshake("third", "hub") == ["met"] * 3
+
+
+def test_a_learnt_route_between_separate_networks_breaks_its_requirement():
+    assert sorted(found(seeded_networks())) == ["MOM803 error", "MOM808 warning"]
+    assert handshake("west", "east") == handshake("east", "west") == ["met", "broken", "met"]
+
+
+@pytest.mark.parametrize(
+    ("east", "more"), [("[left]", ""), ("[right]", " --cluster_advertise host.docker.internal:6222")]
+)
+def test_a_learnt_route_may_use_a_shared_network_or_an_advertised_address(east, more):
+    assert found(seeded_networks(east, more)) == []
+    assert handshake("west", "east") == ["met", "assumed", "met"]
+
+
+def test_a_server_that_misses_its_seed_gets_no_finding_about_learnt_routes():
+    write(seeded_networks("[spare]"))
+    (finding,) = check().findings
+    assert "`east` cannot reach `seed`" in finding.message
+
+
+def test_a_stream_is_not_counted_as_a_broker():
+    files = nats_project({"hub": HUB + "jetstream {}", "edge": leaf()})
+    services = json.loads(files["compose.yaml"].removeprefix("services: "))
+    command = "nats stream add ORDERS --subjects orders --defaults --server hub"
+    services["setup"] = {"image": "natsio/nats-box", "command": command}
+    write({**files, "compose.yaml": f"services: {json.dumps(services)}"})
+    assert check().summary.brokers == 3
+    assert "Checked 1 deployment: 2 brokers, " in run("check", ".")[1]
 
 
 @pytest.mark.parametrize(
