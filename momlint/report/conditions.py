@@ -96,7 +96,7 @@ _OF_ROUTERS: Final = {
 }
 _OF_LINKS: Final = {
     "first-connection": Wording(
-        "Publishers start after the topics, queues and streams exist, and any links have first connected",
+        "Clients start publishing after the topics, queues and streams exist and any links have connected",
         "A broker keeps nothing for a link or a queue that it does not know yet",
     ),
     "accepted-loops": Wording(

@@ -75,7 +75,7 @@ def test_a_design_has_its_count_its_entry_and_its_lists() -> None:
 
 def test_an_assumption_is_omitted_if_a_setting_states_it_or_the_file_settles_it() -> None:
     first_start, workers, racks = items_under("Assumed", verdict_of(KAFKA))
-    assert first_start.startswith("Publishers start after the topics, queues and streams exist")
+    assert first_start.startswith("Clients start publishing after the topics, queues and streams exist")
     assert workers.startswith("MirrorMaker has workers in several places")
     assert racks.startswith("Every broker had its `broker.rack`")
     mirror = "momlint: 1\nrouting: {product: kafka}\nbrokers: [us, eu]\nlinks: [{from: us, to: eu}]\ntopics:\n"
