@@ -64,6 +64,13 @@ def test_check_reports_the_missing_extra_at_the_file_reference(no_pyarrow: str, 
     assert 'help: run `pip install "pyarrow>=15"` in momlint\'s environment' in shown
 
 
+def test_a_remote_table_is_reported_at_its_address(no_pyarrow: str, topology: Path, run: Run) -> None:
+    (topology / "a.mom.yaml").write_text(TOPOLOGY + COLOURS + "  recovery: {file: s3://bucket.invalid/t.parquet}\n")
+    ran = run("check", "--format", "concise", "--ignore", "MOM5", "a.mom.yaml")
+    message = "`s3://bucket.invalid/t.parquet` is a remote address, which only Spark reads"
+    assert (ran.code, ran.out) == (1, f"a.mom.yaml:9:20: MOM102 error {message}\n")
+
+
 @pytest.mark.parametrize("name", ["x.parquet", "x.pq"])
 @pytest.mark.parametrize("more", [(), ("--jobs", "2"), ("--in-place",), ("--show", "slsd")])
 def test_plan_reports_the_missing_extra_before_planning(

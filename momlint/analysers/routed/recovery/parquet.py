@@ -177,14 +177,15 @@ def _check_size(
 
 def read_stream(address: str, fetched: Fetched | None, names: TableNames) -> Iterator[RouteBatch]:
     """Yield the rows of a remote table that Spark has fetched. Raise `Unreadable` if it could not be fetched."""
-    import pyarrow as pa
-
     if fetched is None:
         raise Unreadable(phrase("remote-table", address=address), "check it with `--spark`, or use a local file")
     if fetched.fault:
         raise Unreadable(
             phrase("unreadable-file", file=address, why=fetched.fault), "Spark must reach it, and it must be Parquet"
         )
+    # The extra for Spark has pyarrow. An installation without it must get the errors above.
+    import pyarrow as pa
+
     before = 0
     with pa.ipc.open_stream(fetched.data) as stream:
         check_columns(list(stream.schema.names), None)
