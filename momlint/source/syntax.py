@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from momlint.base.phrasing import phrase
@@ -11,6 +12,7 @@ from momlint.findings import Position, Problem, Related, Span
 from momlint.source.decoding import Text
 from momlint.source.excerpts import excerpt
 from momlint.source.nodes import Positioned
+from momlint.source.special_spaces import SPECIAL_SPACES, special_space_advice
 
 if TYPE_CHECKING:
     import yaml
@@ -20,7 +22,8 @@ _BRACES_IN_TEXT = re.compile(r"(?<=[^\s,\[{])\{\w+\}|\{\w+\}(?=[^\s,\]}])")
 _WORD = re.compile(r"[^\s,\[\]{}:]+|[^\s]")
 _NO_SPACE = re.compile(r"\S+")
 _INDENTATION = re.compile(r"[ \t\xa0\u2000-\u200b\u202f\u205f\u3000\ufeff]*")
-_STRANGE_SPACE = re.compile(r"[\xa0\u2000-\u200b\u202f\u205f\u3000]+")
+#: A key or a dash before a special space. YAML reads both as one text.
+_FALSE_SEPARATOR = re.compile(rf" *(?:-|(?:- +)?[\w-]+:){SPECIAL_SPACES.pattern}")
 _ESCAPE = re.compile(r"\\(?:x[0-9A-Fa-f]{0,2}|u[0-9A-Fa-f]{0,4}|U[0-9A-Fa-f]{0,8}|.|$)")
 _TAIL = re.compile(r"\s+#.*$|\s+$")
 
@@ -83,7 +86,12 @@ def explain(error: yaml.YAMLError, text: Text, base_line: int, file: str, opener
     case = _case(error, text, base_line, file, opener)
     if case is None:
         return Problem("MOM101", _Place(base_line, 0).span(0), phrase("invalid-yaml", why=error))
-    return _strange_indentation(case) or _HANDLERS.get(case.problem, _unknown)(case)
+    problem = _strange_indentation(case) or _HANDLERS.get(case.problem, _unknown)(case)
+    # The parser may stop only on the line after such a space.
+    for line in (problem.span.start.line - 1, max(case.at.line - 1, 0)):
+        if _FALSE_SEPARATOR.match(text.line(line)):
+            return replace(problem, help=special_space_advice(text, line))
+    return problem
 
 
 def line_of(error: Any) -> int:
@@ -138,7 +146,7 @@ def _strange_indentation(case: _Case) -> Problem | None:
             phrase("inner-byte-order-mark"),
             "remove it; a byte order mark is allowed only at the start of a file",
         )
-    space = _STRANGE_SPACE.search(indentation)
+    space = SPECIAL_SPACES.search(indentation)
     if space is not None:
         code = ord(space[0][0])
         return _problem(

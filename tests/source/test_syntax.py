@@ -116,6 +116,23 @@ def test_related_locations(text: str, span: str, message: str) -> None:
     assert (related.file, at(related.span), related.message) == ("a.yaml", span, message)
 
 
+@pytest.mark.every_case
+@pytest.mark.parametrize(
+    ("text", "place"),
+    [
+        ("a:\xa01\nb: 2\n", "line 1, column 3"),
+        ("a: 1\nbb:\xa0[2]\n", "line 2, column 4"),
+        ("a:\n  - b\n  -\xa0c\n  - d\n", "line 3, column 4"),
+    ],
+)
+def test_the_help_locates_a_special_space_after_a_key_or_a_dash(text: str, place: str) -> None:
+    assert only_problem(text).help == f"replace the special space (U+00A0) at {place} with an ordinary space"
+
+
+def test_a_special_space_in_a_value_is_not_blamed() -> None:
+    assert "special" not in only_problem("a: 1\xa0ms\n b: 2\n").help
+
+
 def test_long_excerpt_is_truncated() -> None:
     problem = only_problem("a: 1\n" + "long " * 100 + "\n")
     assert problem.message.startswith("expected a key, but `" + "long " * 7 + "long…` is not followed")

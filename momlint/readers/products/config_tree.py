@@ -13,6 +13,7 @@ from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.settings import add_text, refuse, report_unread
 from momlint.readers.products.template_filling import FilledTemplate, report_gap, reveal
+from momlint.source.special_spaces import special_space_advice
 from momlint.source.template_variables import expand, unknown_names
 
 #: The limits on nesting and on the number of included files.
@@ -114,12 +115,14 @@ class Parser(ABC):
         except BadSyntax as error:
             into.partial = True
             self.broker.ports_known = False
+            advice = special_space_advice(self.text, error.at.line)
             if self.is_template or unknown_names(self.text.line(error.at.line)):
                 message = phrase("unrendered-template")
-                self.broker.incomplete(error.at, message, "check the rendered file instead")
+                self.broker.incomplete(error.at, message, advice or "check the rendered file instead")
             else:
                 message = phrase("invalid-syntax", title=self.title, why=error.why)
-                self.broker.report("MOM101", error.at, message, "fix the syntax; the rest of the file was not read")
+                help_ = f"{advice or 'fix the syntax'}; the rest of the file was not read"
+                self.broker.report("MOM101", error.at, message, help_)
 
     def here(self) -> At:
         """Return the location of the next character."""

@@ -220,6 +220,12 @@ def test_a_server_that_misses_its_seed_gets_no_finding_about_learnt_routes():
     assert "`east` cannot reach `seed`" in finding.message
 
 
+def test_a_special_space_is_named_as_the_cause_of_a_refused_file():
+    write(nats_project({"hub": "server_name:\xa0 hub\n" + HUB, "edge": leaf()}))
+    (finding,) = [finding for finding in check().findings if finding.code == "MOM101"]
+    assert finding.help.startswith("replace the special space (U+00A0) at line 1, column 13 with an ordinary space;")
+
+
 def test_a_stream_is_not_counted_as_a_broker():
     files = nats_project({"hub": HUB + "jetstream {}", "edge": leaf()})
     services = json.loads(files["compose.yaml"].removeprefix("services: "))

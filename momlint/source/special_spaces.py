@@ -1,0 +1,19 @@
+"""Finds the spaces that a web page or a word processor leaves in copied text. They look like ordinary ones."""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+from momlint.source.decoding import Text
+
+SPECIAL_SPACES: Final = re.compile(r"[\xa0\u2000-\u200b\u202f\u205f\u3000]+")
+
+
+def special_space_advice(text: Text, line: int) -> str:
+    """Return the advice to replace the first special space of a 0-based line, or an empty string if it has none."""
+    space = SPECIAL_SPACES.search(text.line(line))
+    if space is None:
+        return ""
+    place = f"line {line + 1}, column {space.start() + 1}"
+    return f"replace the special space (U+{ord(space[0][0]):04X}) at {place} with an ordinary space"
