@@ -304,7 +304,8 @@ DESIGNS = {
         "max_age: 72h",
         "MOM820",
         [Edit("region/plan.txt", f"retention.ms={144 * 3_600_000}", f"retention.ms={72 * 3_600_000}")],
-        ("outage of lake--region", "not durable"),
+        # The old records also expire at the start, if the second mirror is slower than the first.
+        ("", "not durable"),
         client_kind=BackdatingClients,
     ),
 }
