@@ -60,6 +60,7 @@ def pytest_collection():
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(items):
     """Give each case its group, and move the further cases of a quick test from the fast stage to the slow one."""
+    items.sort(key=_start_rank)
     fast_cases = Counter()
     for item in items:
         # tests/brokers has its own groups.
@@ -84,6 +85,13 @@ def pytest_terminal_summary(terminalreporter, config):
     terminalreporter.write_sep("=", f"slowest files, of {seconds.total():.0f}s in all")
     for file, duration in seconds.most_common(config.option.durations or None):
         terminalreporter.write_line(f"{duration:.2f}s {file}")
+
+
+def _start_rank(item: pytest.Function) -> int:
+    """Rank the lengthy tests first, and then the long chain of Spark's. The stage release must not end with them."""
+    if item.get_closest_marker("lengthy"):
+        return 0
+    return 1 if item.get_closest_marker("release") and _group_of(item) == "spark" else 2
 
 
 def _group_of(item: pytest.Function) -> str:

@@ -25,11 +25,10 @@ _GROUPS = {
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(items):
-    """Keep the tests that share brokers together. Start the lengthy ones first, and side by side."""
-    items.sort(key=lambda item: item.get_closest_marker("lengthy") is None)
-    for item in items:
+    """Keep the tests that share brokers together. Each lengthy one is a group of its own."""
+    for number, item in enumerate(items):
         if item.get_closest_marker("lengthy"):
-            item.add_marker(pytest.mark.xdist_group(f"lengthy-{items.index(item)}"))
+            item.add_marker(pytest.mark.xdist_group(f"lengthy-{number}"))
         elif "shared_plane" in item.fixturenames:
             item.add_marker(pytest.mark.xdist_group("control-plane"))
         elif Path(__file__).parent in item.path.parents:

@@ -111,6 +111,7 @@ def test_a_folder_of_0_11_keeps_its_messages_and_loses_its_logins(folder, produc
 
 
 @pytest.mark.release
+@pytest.mark.lengthy
 @pytest.mark.parametrize("product", PRODUCTS)
 def test_four_in_five_random_changes_are_applied(product, tmp_path_factory):
     changes = []
