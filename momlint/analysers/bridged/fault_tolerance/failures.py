@@ -39,6 +39,7 @@ from momlint.analysers.bridged.model.scenarios import (
     changing_network,
     colours_of,
     is_tolerated,
+    may_reroute,
     movable_brokers,
     tolerance_of,
 )
@@ -226,10 +227,8 @@ class Failures:
         if (shortcuts := self._shortcuts()) is not None:
             self._single_failures(shortcuts)
             self._open_requirements = []
-        has_parallels = net.has_once
-        # A failure matters only if it can break a requirement, or move messages to another link or broker.
-        may_add_faults = self._finds_faults and (has_parallels or movable_brokers(net) or net.topology.takeover)
-        if not (self._open_requirements or may_add_faults):
+        # A failure matters only if it can break a requirement, or add a loop or duplicate.
+        if not (self._open_requirements or (self._finds_faults and may_reroute(net))):
             return True
         known, refines = self._known_faults, not are_cheaper_to_replay(self._outcomes)
         question = SuspectCriteria(self._open_requirements, survival.normal, known=known, refines_faults=refines)

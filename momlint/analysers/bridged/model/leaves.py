@@ -271,7 +271,7 @@ class Leaves:
         published = tuple([need_traits(need) for need in net.published_at.get(broker, ())])
         places = Numbering[Hashable]()  # The needs with one place are one subscription.
         subscriptions = (*net.wanted_at.get(broker, ()), *net.entry_subscribers_at.get(broker, ()))
-        wanted = tuple([(need_traits(need), places[need.place]) for need in subscriptions])
+        wanted = tuple([(need_traits(need), places[need.place], net.counts_copies(need)) for need in subscriptions])
         return self.role(broker, is_anonymous=is_anonymous), published, wanted
 
     def twins(

@@ -114,8 +114,8 @@ def _refusing(
     allowed = [need.pattern for need in needs if need.allows_duplicates]
     checks_implied = net.may_have_duplicates(broker)
     if checks_implied and net.subscriptions_unknown(broker):
-        yield Need(broker, None, "", net.topology.place, is_implied=True), allowed
-    for need in needs:
+        needs = [Need(broker, None, "", net.topology.place, is_implied=True), *needs]
+    for need in filter(net.counts_copies, needs):
         if need.needs_one_copy:
             yield need, ()
         elif need.is_implied and checks_implied:
@@ -134,7 +134,7 @@ def shared_names(
     """Yield each subscriber that matches a topic of a class under several `names`, with the topic and the names."""
     matching: dict[Need, list[tuple[Need, Rewritten]]] = {}
     for name in names:
-        for need in dict.fromkeys(_subscribers(classes, topic_class, broker, name)):
+        for need in filter(classes.net.counts_copies, dict.fromkeys(_subscribers(classes, topic_class, broker, name))):
             if need.needs_one_copy and classes.share(topic_class, name, need.pattern) is not False:
                 matching.setdefault(_subscriber_of(need), []).append((need, name))
     for subscriber, candidates in matching.items():
