@@ -23,15 +23,23 @@ or the user may have accepted it. So this stage repeats the search for the entri
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import replace
 
 from momlint.analysers.bridged.context import BridgedContext
-from momlint.analysers.bridged.model.scenarios import may_reroute
+from momlint.analysers.bridged.model.form import BridgedNetwork
+from momlint.analysers.bridged.model.scenarios import may_reroute, tolerance_of
+from momlint.analysers.bridged.solver.cross_check import Queries
 from momlint.analysers.bridged.stages.loops import Loops
 from momlint.analysers.conclusions import Conclusions
+from momlint.analysers.interface import EngineChoice
 from momlint.analysers.ledger import Ledger
+from momlint.base.errors import TooLarge
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft
+
+#: The graph engine lists at most this many tolerated failures. It searches only those that move something.
+_MAX_LISTED_FAILURES = 20_000
 
 
 def check_hidden_duplicates(context: BridgedContext, loops: Loops, earlier: Conclusions) -> Conclusions:
@@ -48,22 +56,44 @@ def check_hidden_duplicates(context: BridgedContext, loops: Loops, earlier: Conc
 
 
 def _duplicates_at(context: BridgedContext, loops: Loops, keys: frozenset[str]) -> Iterator[Draft]:
-    """Yield the duplicates at the subscribers of some entries. Each round may hide further ones from itself."""
-    from momlint.analysers.bridged.fault_tolerance.failures import Failures
-
+    """Yield the duplicates at the subscribers of some entries. Those of one round may hide further ones."""
     while keys:
-        failures = Failures(
-            context.outcomes.of(replace(context.outcomes.net, counted_entries=keys)),
-            verdict=None,
-            reported=(),
-            looping=loops.looping,
-            duplicating=frozenset(),
-            topology=context.loaded.index,
-            ledger=Ledger(),
-        )
-        failures.find_all_faults(with_single_moves=False)
-        found = [draft for draft in failures.drafts if not keys.isdisjoint(draft.duplicated)]
+        net = replace(context.outcomes.net, counted_entries=keys)
+        found = [draft for draft in _faults(context, loops, net) if not keys.isdisjoint(draft.duplicated)]
         if not found:
             return
         yield from found
         keys = keys.difference(*(draft.duplicated for draft in found))
+
+
+def _faults(context: BridgedContext, loops: Loops, net: BridgedNetwork) -> list[Draft]:
+    """Return the faults of a network in all its scenarios. Raises `TooLarge` or `ReplayError`.
+
+    The solver's cheap query ignores subscribers, and so finds the reported duplicate again. Its exact query takes much
+    longer than the graph engine, which therefore goes first.
+    """
+    engine = context.outcomes.engine
+    if engine == "auto" and tolerance_of(net).failures <= _MAX_LISTED_FAILURES:
+        with suppress(TooLarge):
+            return _faults_with("graph", context, loops, net)
+    return _faults_with(engine, context, loops, net)
+
+
+def _faults_with(engine: EngineChoice, context: BridgedContext, loops: Loops, net: BridgedNetwork) -> list[Draft]:
+    from momlint.analysers.bridged.fault_tolerance.failures import Failures
+
+    # The queries stay apart, because duplicate freedom has failed already, and they concern no other property.
+    outcomes = replace(context.outcomes.of(net), engine=engine, queries=Queries())
+    failures = Failures(
+        outcomes,
+        verdict=None,
+        reported=(),
+        looping=loops.looping,
+        duplicating=frozenset(),
+        topology=context.loaded.index,
+        ledger=Ledger(),
+    )
+    failures.find_all_faults(with_single_moves=False)
+    if outcomes.queries.undecided:
+        raise TooLarge
+    return failures.drafts
