@@ -11,6 +11,8 @@ from momlint.base.errors import UsageError
 from momlint.base.escaping import printable
 from momlint.base.phrasing import counted, joined, listed
 from momlint.cli.console import columns
+from momlint.deployments.plans.comparison import Change, with_effect
+from momlint.deployments.plans.items import Effect
 from momlint.findings import Finding, Position, Report, Severity, Span
 from momlint.findings.masking import mask, mask_lines
 from momlint.findings.settings import Setting, merged_settings
@@ -22,11 +24,9 @@ from momlint.report.settings import setting_items
 from momlint.report.text import WIDTH
 from momlint.report.worded import ASSUMED, NOT_COVERED, PAGE_WIDTH, Item, TitledList, WordedVerdict, text_lines
 from momlint.report.wording import place, shown_path, shown_verdict
-from momlint.tools.compose.comparison import Change, with_effect
 from momlint.tools.compose.confirming import Confirmation
 from momlint.tools.compose.edits import Edits, find_edits
 from momlint.tools.compose.folder import Conflicts, Folder
-from momlint.tools.compose.items import Effect
 from momlint.tools.compose.next_start import next_start
 from momlint.tools.compose.project import OVERRIDE_FILE, SECRETS_FOLDER, Project
 from momlint.tools.compose.rendering import Rendering

@@ -5,6 +5,6 @@ with the templates in ``templates/compose/``. `printing` selects that module and
 checks the files against the design, together with those that `owner` finds. `folder` writes them without losing an
 edit, and `secret_files` adds the certificates.
 
-`rendering` decides what a run does. A project lists the `items` that outlast a restart, and `comparison` compares them
-with the `earlier_plan` of the folder. `labels` lets a changed file restart its services.
+`rendering` decides what a run does. A project lists the items that outlast a restart, and `momlint.deployments.plans`
+compares them with the `earlier_plan` of the folder. `labels` lets a changed file restart its services.
 """

@@ -34,10 +34,10 @@ from momlint.analysers.bridged.plan.logins import OPERATOR, application_login, s
 from momlint.base.phrasing import counted, listed
 from momlint.base.regex import expression_in
 from momlint.base.versions import parse_version
+from momlint.deployments.plans import kafka_items
+from momlint.deployments.plans.items import NEW_FOLDER, Item
 from momlint.model.facts import product_settings as facts
 from momlint.model.written_files import KAFKA_JOB
-from momlint.tools.compose import kafka_items
-from momlint.tools.compose.items import NEW_FOLDER, Item
 from momlint.tools.compose.kafka_0_11 import plan_of_files
 from momlint.tools.compose.numbers import Numbers
 from momlint.tools.compose.project import (

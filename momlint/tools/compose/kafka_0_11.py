@@ -17,11 +17,11 @@ from momlint.analysers.bridged.plan.kafka.retentions import (
     with_copied_retentions,
 )
 from momlint.base.regex.automata import share_a_name
+from momlint.deployments.plans.items import NEW_FOLDER
+from momlint.deployments.plans.kafka_items import cluster_values, flow_values, server_values, topic_values
 from momlint.model.facts import product_settings as facts
 from momlint.model.recorded_plan import RecordedPlan, Values
 from momlint.model.topology.covering import as_expression
-from momlint.tools.compose.items import NEW_FOLDER
-from momlint.tools.compose.kafka_items import cluster_values, flow_values, server_values, topic_values
 from momlint.tools.compose.numbers import Numbers
 from momlint.tools.compose.project import Refused
 

@@ -20,10 +20,10 @@ from momlint.analysers.bridged.plan.mosquitto.named_bridges import NamedBridge
 from momlint.base.phrasing import counted, listed
 from momlint.base.progress import counting_in_step
 from momlint.base.versions import parse_version
+from momlint.deployments.plans.mosquitto_items import items_of, kinds_of, reminders
 from momlint.model.facts.nats_names import UniqueNames
 from momlint.model.facts.product_settings import MOSQUITTO_SAVE_SECONDS
 from momlint.model.written_files import UNSUBSCRIBING_PREFIX, WAITING_SCRIPT
-from momlint.tools.compose.mosquitto_items import items_of, kinds_of, reminders
 from momlint.tools.compose.mosquitto_of_0_11 import plan_of_files
 from momlint.tools.compose.numbers import Numbers
 from momlint.tools.compose.project import (

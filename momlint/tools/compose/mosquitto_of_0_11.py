@@ -15,9 +15,9 @@ from momlint.analysers.bridged.plan.mosquitto.recorded import (
     SessionLine,
     external_host,
 )
+from momlint.deployments.plans.items import NEW_FOLDER
 from momlint.model.recorded_plan import RecordedPlan
 from momlint.model.written_files import COMPOSE_FILE
-from momlint.tools.compose.items import NEW_FOLDER
 from momlint.tools.compose.numbers import Numbers
 from momlint.tools.compose.project import Refused
 

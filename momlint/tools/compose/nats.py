@@ -20,10 +20,10 @@ from momlint.analysers.bridged.plan.nats.settings import client_settings
 from momlint.analysers.bridged.plan.servers import Server, is_host_name, servers_of
 from momlint.analysers.bridged.storage.stream_layout import Source, Stream
 from momlint.base.phrasing import counted, joined, listed
+from momlint.deployments.plans.nats_items import NatsItems
 from momlint.model.facts.nats_names import UniqueNames, token_of
 from momlint.model.facts.nats_settings import SYSTEM_ACCOUNT_NAME
 from momlint.tools.compose.nats_format_1 import plan_of_files
-from momlint.tools.compose.nats_items import NatsItems
 from momlint.tools.compose.nats_jobs import Awaited, StreamLine, add_jobs
 from momlint.tools.compose.numbers import Numbers
 from momlint.tools.compose.project import (

@@ -7,10 +7,10 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from momlint.base.phrasing import counted, joined, listed
+from momlint.deployments.plans.comparison import Change
+from momlint.deployments.plans.items import Effect
 from momlint.model.recorded_plan import RecordedPlan
 from momlint.tools.compose.common_items import SERVICE, VOLUME
-from momlint.tools.compose.comparison import Change
-from momlint.tools.compose.items import Effect
 
 #: The most items of one kind that a sentence names. It counts more.
 _NAMED: Final = 2

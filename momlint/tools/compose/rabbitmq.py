@@ -16,8 +16,10 @@ from momlint.analysers.bridged.plan.rabbitmq.permissions import permissions_of
 from momlint.analysers.bridged.plan.rabbitmq.refusals import design_refusals, link_refusals, plan_refusals
 from momlint.analysers.bridged.plan.servers import Server, all_servers, servers_of
 from momlint.base.phrasing import counted, listed
+from momlint.deployments.plans.items import Item, Kind
+from momlint.deployments.plans.rabbitmq_items import BrokerItems, retired_objects
+from momlint.deployments.plans.rabbitmq_routes import DurableRoutes
 from momlint.model.topology.exchanges import Exchanges, exchanges_of
-from momlint.tools.compose.items import Item, Kind
 from momlint.tools.compose.numbers import Numbers
 from momlint.tools.compose.project import (
     AUTHORITY_PATH,
@@ -34,8 +36,6 @@ from momlint.tools.compose.project import (
 from momlint.tools.compose.publish_command import published_filters
 from momlint.tools.compose.rabbitmq_definitions import EXTERNAL_USER, TLS_PORT, definitions_text, link_uri
 from momlint.tools.compose.rabbitmq_format_1 import plan_of_files
-from momlint.tools.compose.rabbitmq_items import BrokerItems, retired_objects
-from momlint.tools.compose.rabbitmq_routes import DurableRoutes
 from momlint.tools.compose.text import rendered
 
 __all__ = ["plan_of_files", "project"]

@@ -23,18 +23,18 @@ from momlint.analysers.bridged.plan.rabbitmq.objects import (
     unescaped,
 )
 from momlint.analysers.bridged.plan.servers import servers_of
+from momlint.deployments.plans.comparison import next_record
+from momlint.deployments.plans.items import NEW_FOLDER, Item
+from momlint.deployments.plans.rabbitmq_items import BrokerItems
 from momlint.findings import Place
 from momlint.model.facts import rabbitmq_settings as facts
 from momlint.model.network.topics import words_of
 from momlint.model.recorded_plan import RecordedPlan
 from momlint.model.topology.exchanges import DEFAULT_EXCHANGE, Address
 from momlint.model.written_files import COMPOSE_FILE
-from momlint.tools.compose.comparison import next_record
-from momlint.tools.compose.items import NEW_FOLDER, Item
 from momlint.tools.compose.numbers import Numbers
 from momlint.tools.compose.project import Refused
 from momlint.tools.compose.rabbitmq_definitions import PLAIN_PORT
-from momlint.tools.compose.rabbitmq_items import BrokerItems
 
 _LINK_PLUGINS: Final = (SHOVEL_PLUGIN, facts.FEDERATION_PLUGIN)
 

@@ -8,11 +8,11 @@ import pytest
 import yaml
 
 from momlint.base import resources
+from momlint.deployments.plans.comparison import changes_of, next_record
+from momlint.deployments.plans.items import JOB, NOTHING, RESTART, Effect, Item, Kind
 from momlint.findings import Place
 from momlint.model.topology.load import load_source
 from momlint.source.readers import read_any
-from momlint.tools.compose.comparison import changes_of, next_record
-from momlint.tools.compose.items import JOB, NOTHING, RESTART, Effect, Item, Kind
 from tests.tools.compose.designs import contents, render, shops
 
 pytestmark = pytest.mark.every_case

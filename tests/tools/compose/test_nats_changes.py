@@ -9,12 +9,12 @@ import pytest
 
 import momlint
 from momlint.analysers.bridged.plan.design import design_of
+from momlint.deployments.plans.comparison import changes_of, next_record
+from momlint.deployments.plans.items import Effect
 from momlint.model.topology.load import load_source
 from momlint.readers.interface import link_design
 from momlint.readers.products.nats.packaging import PACKAGING
 from momlint.source import read_source
-from momlint.tools.compose.comparison import changes_of, next_record
-from momlint.tools.compose.items import Effect
 from momlint.tools.compose.nats import plan_of_files, project
 from momlint.tools.compose.numbers import Numbers
 from momlint.tools.compose.project import Project, Refused

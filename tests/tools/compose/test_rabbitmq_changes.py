@@ -7,11 +7,11 @@ import pytest
 import yaml
 
 from momlint.analysers.bridged.plan.design import design_of
+from momlint.deployments.plans.comparison import changes_of, next_record
+from momlint.deployments.plans.items import Effect
 from momlint.model.topology.load import load_source
 from momlint.readers.interface import link_design
 from momlint.source.readers import read_any
-from momlint.tools.compose.comparison import changes_of, next_record
-from momlint.tools.compose.items import Effect
 from momlint.tools.compose.numbers import Numbers
 from momlint.tools.compose.printing import completed, printed
 from momlint.tools.compose.project import Refused

@@ -16,7 +16,7 @@ from momlint.model.facts.nats_names import UniqueNames, token_of
 from momlint.model.recorded_plan import RecordedPlan, Values, is_retired
 from momlint.model.topology.covering import TopicIndex
 
-#: The kinds of items in the recorded plan. `momlint.tools.compose.nats_items` states their fields.
+#: The kinds of items in the recorded plan. `momlint.deployments.plans.nats_items` states their fields.
 STREAM: Final = "stream"
 DOMAIN: Final = "JetStream domain"
 

@@ -20,10 +20,21 @@ from momlint.analysers.bridged.plan.nats.plan import NatsPlan, Supercluster, rac
 from momlint.analysers.bridged.plan.servers import servers_of
 from momlint.analysers.bridged.storage.stream_layout import Stream
 from momlint.base.phrasing import listed
+from momlint.deployments.plans.items import (
+    JOB,
+    NEW_FOLDER,
+    NOTHING,
+    RESTART,
+    Difference,
+    Effect,
+    Item,
+    Kind,
+    Outcome,
+    Rule,
+)
 from momlint.findings import Place
 from momlint.model.recorded_plan import Values, is_retired
 from momlint.model.topology.covering import TopicIndex
-from momlint.tools.compose.items import JOB, NEW_FOLDER, NOTHING, RESTART, Difference, Effect, Item, Kind, Outcome, Rule
 
 _ROUTE: Final = "stored route"
 _LIMITS: Final = {"max_msgs": "fewer messages", "max_age": "its messages for a shorter time"}

@@ -16,10 +16,10 @@ from momlint.analysers.bridged.plan.rabbitmq import record
 from momlint.analysers.bridged.plan.rabbitmq.objects import Definitions, Queue
 from momlint.analysers.bridged.plan.rabbitmq.record import item_name, name_parts, topics_overlap
 from momlint.base.phrasing import counted
+from momlint.deployments.plans.items import JOB, NEW_FOLDER, NOTHING, Difference, Effect, Item, Kind, Outcome, Rule
 from momlint.findings import Place
 from momlint.model.facts.queue_limits import LIMIT_KEYS, QUEUE_RULES
 from momlint.model.recorded_plan import RecordedPlan, Values, is_retired
-from momlint.tools.compose.items import JOB, NEW_FOLDER, NOTHING, Difference, Effect, Item, Kind, Outcome, Rule
 
 #: The keys of a policy that limit a backlog.
 _LIMITS: Final = [setting.name for key in LIMIT_KEYS if (setting := QUEUE_RULES["rabbitmq"].setting(key))]

@@ -11,8 +11,8 @@ from momlint.analysers.bridged.plan.mosquitto.old_sessions import OldSessions
 from momlint.analysers.bridged.plan.mosquitto.queue_limits import amount_of
 from momlint.analysers.bridged.plan.mosquitto.recorded import session_of
 from momlint.base.phrasing import listed
+from momlint.deployments.plans.items import NOTHING, RESTART, Difference, Effect, Item, Kind, Outcome
 from momlint.model.network.topics import MQTT_FILTERS
-from momlint.tools.compose.items import NOTHING, RESTART, Difference, Effect, Item, Kind, Outcome
 
 _SECOND_STEP: Final = Outcome(
     Effect.LOSS, "a subscriber or a bridge that has not reconnected with its certificate gets no further message queued"

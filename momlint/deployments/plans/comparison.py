@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, NamedTuple
 
+from momlint.deployments.plans.items import NEW_FOLDER, Difference, Effect, Item, Kind, Outcome, Rule
 from momlint.findings import Place
 from momlint.model.recorded_plan import RETIRED, RecordedPlan, Values, is_retired
 from momlint.model.topology.resolved import Topology
-from momlint.tools.compose.items import NEW_FOLDER, Difference, Effect, Item, Kind, Outcome, Rule
 
 
 class Change(NamedTuple):

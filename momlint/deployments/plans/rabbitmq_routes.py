@@ -10,9 +10,9 @@ from momlint.analysers.bridged.plan.rabbitmq.definitions import Plan
 from momlint.analysers.bridged.plan.rabbitmq.objects import free_name
 from momlint.analysers.bridged.plan.rabbitmq.record import item_name, name_parts, topics_overlap
 from momlint.analysers.bridged.plan.rabbitmq.waiting import Hop, Passages, stranding_hops
+from momlint.deployments.plans.items import NOTHING, Difference, Effect, Item, Kind, Outcome
 from momlint.model.recorded_plan import Values, is_retired
 from momlint.model.topology.exchanges import Exchanges
-from momlint.tools.compose.items import NOTHING, Difference, Effect, Item, Kind, Outcome
 
 _ADVICE: Final = (
     "keep its link, or take two steps: wait until that queue is empty, and make this change without `durable` "

@@ -9,9 +9,9 @@ from momlint.analysers.bridged.plan.kafka import history
 from momlint.analysers.bridged.plan.kafka.records import PlannedCluster, PlannedFlow
 from momlint.analysers.bridged.plan.kafka.retentions import Retention, TopicKey, default_retention, duration
 from momlint.base.phrasing import listed
+from momlint.deployments.plans.items import JOB, NEW_FOLDER, NOTHING, Difference, Effect, Item, Kind, Outcome, Rule
 from momlint.model.recorded_plan import Values
 from momlint.model.topology.covering import TopicIndex, covers, is_filter
-from momlint.tools.compose.items import JOB, NEW_FOLDER, NOTHING, Difference, Effect, Item, Kind, Outcome, Rule
 
 
 def _named(change: Difference) -> str:
