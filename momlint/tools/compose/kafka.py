@@ -37,6 +37,7 @@ from momlint.base.versions import parse_version
 from momlint.deployments.plans import kafka_items
 from momlint.deployments.plans.items import NEW_FOLDER, Item
 from momlint.model.facts import product_settings as facts
+from momlint.model.facts.images import KAFKA
 from momlint.model.written_files import KAFKA_JOB
 from momlint.tools.compose.kafka_0_11 import plan_of_files
 from momlint.tools.compose.numbers import Numbers
@@ -58,8 +59,7 @@ from momlint.tools.compose.text import rendered
 
 __all__ = ["plan_of_files", "project"]
 
-_REPOSITORY: Final = "apache/kafka"
-_RELEASE: Final = (4, 4, 0)
+_RELEASE: Final = parse_version(KAFKA.release, "").numbers
 #: The first release with an official image, and the first that has the settings of share groups.
 _FIRST_IMAGE: Final = (3, 7, 0)
 _SHARE_GROUPS_SINCE: Final = (4, 0, 0)
@@ -372,14 +372,14 @@ def _release(server: PlannedServer) -> tuple[int, ...]:
 
 
 def _image(release: Sequence[int]) -> str:
-    return f"{_REPOSITORY}:{'.'.join(map(str, release))}"
+    return KAFKA.reference(".".join(map(str, release)))
 
 
 def _version_refusals(clusters: Sequence[PlannedCluster]) -> Iterator[Refusal]:
     for cluster in clusters:
         server = cluster.servers[0]
         if _release(server) < _FIRST_IMAGE:
-            reason = f"`{_REPOSITORY}` has no image for the version `{server.written.version}`"
+            reason = f"`{KAFKA.repository}` has no image for the version `{server.written.version}`"
             yield Refusal(server.written.place.below("version"), reason, "state 3.7.0 or later, or remove `version`")
 
 

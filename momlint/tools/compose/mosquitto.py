@@ -17,10 +17,12 @@ from momlint.analysers.bridged.plan.logins import OPERATOR, application_login, s
 from momlint.analysers.bridged.plan.mosquitto.brokers import MosquittoPlan, PlannedBroker, mosquitto_plan
 from momlint.analysers.bridged.plan.mosquitto.client_ids import default_local_id
 from momlint.analysers.bridged.plan.mosquitto.named_bridges import NamedBridge
+from momlint.analysers.bridged.plan.servers import image_refusals
 from momlint.base.phrasing import counted, listed
 from momlint.base.progress import counting_in_step
 from momlint.base.versions import parse_version
 from momlint.deployments.plans.mosquitto_items import items_of, kinds_of, reminders
+from momlint.model.facts.images import MOSQUITTO
 from momlint.model.facts.nats_names import UniqueNames
 from momlint.model.facts.product_settings import MOSQUITTO_SAVE_SECONDS
 from momlint.model.written_files import UNSUBSCRIBING_PREFIX, WAITING_SCRIPT
@@ -47,8 +49,6 @@ __all__ = ["plan_of_files", "project"]
 CLIENT_PORT, LINK_PORT = 8883, 8884
 #: The port without TLS of an external broker whose ``hosts`` state none.
 _PLAIN_PORT: Final = 1883
-#: A proof without ``version`` assumes a release before 2.1.
-DEFAULT_TAG: Final = "2.0.22"
 _CONFIG_FOLDER: Final = "/mosquitto/config"
 _DATA_FOLDER: Final = "/mosquitto/data"
 _OWNER_FOLDER: Final = Mount("overrides/mosquitto", "/mosquitto/overrides")
@@ -75,7 +75,7 @@ class _PrintedLine(NamedTuple):
 def project(design: Design, numbers: Numbers) -> Project:
     """Return the services and files of a design. Raises `Refused` and `TooLarge`."""
     plan = mosquitto_plan(design)
-    if refusals := plan.refusals or [*_stale_refusals(plan)]:
+    if refusals := plan.refusals or [*image_refusals(design, MOSQUITTO), *_stale_refusals(plan)]:
         raise Refused(refusals)
     own = [broker for broker in plan.brokers if not broker.server.is_external]
     links = sum(len(named.bridge.links) for broker in own for named in broker.bridges)
@@ -148,7 +148,7 @@ def _service(broker: PlannedBroker, secrets: _Secrets, numbers: Numbers, depends
     of_bridges = (Certificate(named.login) for named in broker.bridges if named.login is not None)
     return Service(
         name=host,
-        image=f"eclipse-mosquitto:{_tag(broker.server.version)}",
+        image=MOSQUITTO.reference(_tag(broker.server.version)),
         ports=[Port(numbers.port(host), CLIENT_PORT)],
         mounts=[Mount(host, _CONFIG_FOLDER), _OWNER_FOLDER],
         secrets=[secrets.server, secrets.trusted, *of_bridges],
@@ -195,7 +195,7 @@ def _add_waiting_job(project: Project, brokers: Sequence[PlannedBroker]) -> None
         names.take(service.name)
     job = Service(
         name=names.take("wait-for-links"),
-        image=f"eclipse-mosquitto:{DEFAULT_TAG}",
+        image=MOSQUITTO.reference(),
         comment="Ends once the brokers answer and their bridges have connected.",
         working_dir="/setup",
         command=["sh", f"/setup/{WAITING_SCRIPT}"],
@@ -211,7 +211,7 @@ def _tag(release: str | None) -> str:
     """Return the image's tag for a release. From 2.1, a tag also names its base image."""
     version = parse_version(release or "", "the topology file")
     if version.numbers in ((), (2,), (2, 0)):
-        return DEFAULT_TAG
+        return MOSQUITTO.release
     return ".".join(map(str, version.numbers)) + ("-alpine" if version.at_least(2, 1) else "")
 
 

@@ -21,6 +21,7 @@ from momlint.analysers.bridged.plan.servers import Server, is_host_name, servers
 from momlint.analysers.bridged.storage.stream_layout import Source, Stream
 from momlint.base.phrasing import counted, joined, listed
 from momlint.deployments.plans.nats_items import NatsItems
+from momlint.model.facts.images import NATS
 from momlint.model.facts.nats_names import UniqueNames, token_of
 from momlint.model.facts.nats_settings import SYSTEM_ACCOUNT_NAME
 from momlint.tools.compose.nats_format_1 import plan_of_files
@@ -43,7 +44,6 @@ from momlint.tools.compose.text import rendered
 
 __all__ = ["plan_of_files", "project"]
 
-RELEASE: Final = "2.15.3"
 CLIENT_PORT, ROUTE_PORT, GATEWAY_PORT, LEAF_PORT = 4222, 6222, 7222, 7422
 _CONFIGURATION: Final = "/etc/nats/nats-server.conf"
 _OWNER_FILE: Final = Mount("overrides/nats.conf", "/etc/nats/overrides.conf")
@@ -275,7 +275,7 @@ class _Printer:
                 ports.append(Port(self._numbers.port(f"{server.host}/leafnodes"), LEAF_PORT))
             service = Service(
                 name=server.host,
-                image=f"nats:{server.version or RELEASE}",
+                image=NATS.reference(server.version),
                 aliases=[host for host, _ in server.stated_hosts() if host != server.host and is_host_name(host)],
                 command=["--config", _CONFIGURATION],
                 # nats-server parses each value.

@@ -4,16 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
-from typing import Final, Literal, NamedTuple
+from typing import Literal, NamedTuple
 
 from momlint.analysers.bridged.plan.logins import OPERATOR
+from momlint.model.facts.images import NATS_BOX
 from momlint.model.facts.nats_names import UniqueNames
 from momlint.model.written_files import WAITING_SCRIPT
 from momlint.tools.compose.project import AUTHORITY_PATH, Certificate, Mount, Project, Service
 from momlint.tools.compose.text import comment, rendered
 
-#: It has the ``nats`` command, and its entry point runs its arguments.
-TOOLS_IMAGE: Final = "natsio/nats-box:0.19.5"
 _CREATION_SCRIPT, _STREAM_LIST, _LINK_LIST = "create-streams.sh", "streams.txt", "links.txt"
 
 
@@ -50,7 +49,7 @@ def add_jobs(project: Project, streams: Sequence[StreamLine], awaited: Awaited) 
     project.files[WAITING_SCRIPT] = rendered("nats/wait-for-links.sh.j2", links=_LINK_LIST)
     waiting = Service(
         name=names.take("wait-for-links"),
-        image=TOOLS_IMAGE,
+        image=NATS_BOX.reference(),
         comment="Ends once the servers and their links have connected, and the sources copy.",
         working_dir="/setup",
         command=["sh", f"/setup/{WAITING_SCRIPT}"],

@@ -18,6 +18,7 @@ from momlint.analysers.bridged.plan.logins import Login
 from momlint.analysers.bridged.plan.servers import all_servers, host_refusals
 from momlint.base.access import work_tree_of
 from momlint.findings.masking import mask
+from momlint.model.facts.images import BUSYBOX
 from momlint.model.topology.digest import digest_of_design
 from momlint.model.written_files import COMPOSE_FILE, LIST_FILE
 from momlint.tools.compose.labels import labelled
@@ -38,7 +39,6 @@ from momlint.tools.compose.text import literal, rendered, yaml_text
 
 #: A file with the usual name gives its topology this one, which tells no two designs apart.
 _USUAL_NAME: Final = "topology"
-_WAITING_IMAGE: Final = "busybox:1.37.0"
 
 
 def product_module(design: Design) -> ModuleType:
@@ -86,7 +86,7 @@ def _waiting_service(services: Sequence[Service]) -> Service:
     names = chain(["ready"], (f"ready-{number}" for number in count(2)))
     return Service(
         next(name for name in names if name not in taken),
-        _WAITING_IMAGE,
+        BUSYBOX.reference(),
         comment="Starts once the promises begin. `up --wait` waits for it, and your own services can depend on it.",
         # The first process of a container ignores SIGTERM unless it has a handler.
         command=["sh", "-c", "trap exit TERM; sleep 2147483647 & wait"],

@@ -19,6 +19,7 @@ from momlint.base.phrasing import counted, listed
 from momlint.deployments.plans.items import Item, Kind
 from momlint.deployments.plans.rabbitmq_items import BrokerItems, retired_objects
 from momlint.deployments.plans.rabbitmq_routes import DurableRoutes
+from momlint.model.facts.images import RABBITMQ
 from momlint.model.topology.exchanges import Exchanges, exchanges_of
 from momlint.tools.compose.numbers import Numbers
 from momlint.tools.compose.project import (
@@ -40,7 +41,6 @@ from momlint.tools.compose.text import rendered
 
 __all__ = ["plan_of_files", "project"]
 
-RELEASE: Final = "4.3.6"
 _CONFIG_FOLDER: Final = "/etc/rabbitmq"
 _DATA_FOLDER: Final = "/var/lib/rabbitmq"
 _TLS_FILE: Final = "inter_node_tls.config"
@@ -162,7 +162,7 @@ def _node_names(servers: Sequence[Server]) -> list[str]:
 
 
 def _image(server: Server) -> str:
-    return f"rabbitmq:{(server.version or RELEASE).removeprefix('v')}-management"
+    return RABBITMQ.reference(server.version and server.version.removeprefix("v"), "-management")
 
 
 def _tool_variables(servers: Sequence[Server]) -> dict[str, str]:

@@ -22,6 +22,7 @@ from momlint.model.network.addresses import read_address
 from momlint.model.network.locations import At
 
 if TYPE_CHECKING:
+    from momlint.model.facts.images import Image
     from momlint.model.topology.model import BrokerEntry
 
 _LABEL: Final = r"[A-Za-z0-9](?:[A-Za-z0-9-]{0,61}[A-Za-z0-9])?"
@@ -127,6 +128,14 @@ def host_refusals(design: Design) -> Iterator[Refusal]:
         elif (owner := owners.setdefault(server.host.lower(), server.name)) != server.name:
             reason = f"`{server.name}` and `{owner}` have the same host name"
             yield Refusal(server.place.key, reason, "rename one of them")
+
+
+def image_refusals(design: Design, image: Image) -> Iterator[Refusal]:
+    """Yield a refusal for each written server whose ``version`` is known to have no image."""
+    for server in all_servers(design):
+        if not server.is_external and (server.version or "").removeprefix("v") in image.missing:
+            reason = f"`{image.repository}` has no image for the version `{server.version}`"
+            yield Refusal(server.place.below("version"), reason, "state a later release, or remove `version`")
 
 
 def _address_refusals(server: Server) -> Iterator[Refusal]:

@@ -11,8 +11,9 @@ from momlint.analysers.bridged.plan.design import Refusal
 from momlint.analysers.bridged.plan.foreign_keys import ASSUME_LINK, broker_refusals, foreign_keys, is_left_out
 from momlint.analysers.bridged.plan.nats.connections import Connection, links_from
 from momlint.analysers.bridged.plan.nats.plan import NatsPlan
-from momlint.analysers.bridged.plan.servers import Server
+from momlint.analysers.bridged.plan.servers import Server, image_refusals
 from momlint.findings import Place
+from momlint.model.facts.images import NATS
 from momlint.model.topology.covering import overlap
 from momlint.model.topology.resolved import Link
 
@@ -34,6 +35,7 @@ def left_out_connections(plan: NatsPlan) -> list[Connection]:
 def nats_refusals(plan: NatsPlan) -> Iterator[Refusal]:
     """Yield each key that cannot be written."""
     yield from broker_refusals(plan.design)
+    yield from image_refusals(plan.design, NATS)
     for supercluster in plan.superclusters:
         for cluster in supercluster.clusters:
             if cluster.name != cluster.servers[0].name and len(cluster.brokers) == 1:
@@ -63,7 +65,8 @@ def _of_server(server: Server) -> Iterator[Refusal]:
         release = _RELEASE.fullmatch(server.version)
         if release is None or (int(release[1]), int(release[2])) < _OLDEST_RELEASE:
             reason = "the files need a release of nats-server from 2.10 on"
-            yield Refusal(server.place.below("version"), reason, "write one such as `2.15.3`, or remove `version`")
+            advice = f"write one such as `{NATS.release}`, or remove `version`"
+            yield Refusal(server.place.below("version"), reason, advice)
 
 
 def _of_connection(plan: NatsPlan, connection: Connection) -> Iterator[Refusal]:
