@@ -24,6 +24,7 @@ from momlint.model.topology.load import LoadedTopology
 from momlint.model.topology.resolved import Topic, Topology
 
 if TYPE_CHECKING:
+    from momlint.findings.routes import DetailedRoutes
     from momlint.model.facts.queue_limits import Amount
 
 #: The sections in which a dropped entry can change the result for any requirement.
@@ -59,6 +60,14 @@ class Violated:
 
     code: str
     keys: Collection[str]
+
+
+@dataclass(frozen=True)
+class FaultyRoutes:
+    """Some routes violate the rule with this `code`. A baseline must record them, even if no finding shows them."""
+
+    code: str
+    details: Sequence[DetailedRoutes]
 
 
 @dataclass(frozen=True)
@@ -114,7 +123,9 @@ class SharedRoutes:
     heard: Set[str] = frozenset()
 
 
-EntryState: TypeAlias = Violated | Undecided | Unchecked | Exempted | SizeLimit | EntryClients | SharedRoutes
+EntryState: TypeAlias = (
+    Violated | FaultyRoutes | Undecided | Unchecked | Exempted | SizeLimit | EntryClients | SharedRoutes
+)
 
 
 class Ledger:
@@ -130,6 +141,7 @@ class Ledger:
         #: The exempt routes, once for each scenario. None holds the routes that no entry requires.
         self.exempt: Counter[str | None] = Counter()
         self.exemptions: list[ExemptRoute] = []
+        self._faulty_routes: list[FaultyRoutes] = []
         self._clients: dict[str, tuple[RequiredClient, ...]] = {}
         self._message_bytes: dict[str, int] = {}
         self._undecided: _Reasons = {}
@@ -143,6 +155,8 @@ class Ledger:
             match state:
                 case Violated(code, keys):
                     self.violate(code, keys)
+                case FaultyRoutes():
+                    self._faulty_routes.append(state)
                 case Undecided(why, keys):
                     self.leave_undecided(why, keys)
                 case Unchecked(why, keys):
@@ -165,6 +179,7 @@ class Ledger:
                 keys_by_code[code].append(key)
         for code, keys in keys_by_code.items():
             yield Violated(code, keys)
+        yield from self._faulty_routes
         for scope, why in self._undecided.items():
             yield Undecided(why, scope if scope is ALL_ENTRIES else [scope])
         for scope, why in self._unchecked.items():

@@ -30,8 +30,13 @@ from momlint.findings.wording import without_lines, without_suggestion, wordings
 if TYPE_CHECKING:
     from momlint.findings.shown_faults import ShownFaults
 
-#: The version of the file format.
-VERSION = 1
+#: The version of the file format. Format 1 lacks the subsets of topics, the scenarios and some routes.
+VERSION = 2
+_FIRST_VERSION = 1
+#: The keys of ``data`` whose number shows how bad a fault is.
+_AMOUNTS = frozenset({"copies", "hops", "needed_messages", "pairs", "takes_hops", "takes_ms"})
+#: The keys of ``data`` that say in which failure a fault appears.
+_CONDITIONS = frozenset({"colour", "failed"})
 #: A key with more characters than this is stored as a digest. One finding can list thousands of failures.
 LONGEST = 400
 #: A baseline never hides these codes: an undecided check or an internal error can conceal any fault.
@@ -104,12 +109,29 @@ class Baseline:
             return None
         for key in candidates:
             accepted = self.faults[key]
-            are_listed = bool(shown.routes and accepted.routes)
-            if shown.first_beyond(accepted) is None and _is_narrower(
-                own_key, key, _examples(finding, shown, are_listed)
-            ):
+            if not _is_narrower(own_key, key, _examples(finding, shown, accepted)):
+                continue
+            if shown.first_beyond(accepted) is None and not self._has_wider_leak(key, finding, shown):
                 return key
         return None
+
+    def former_leak(self, key: Key, finding: Draft | Finding) -> str | None:
+        """Return the example topic of an entry of format 1, if a finding leaks another topic on the same route."""
+        import json
+
+        former = json.loads(key[2])
+        if self.faults[key].is_detailed or not isinstance(former, dict) or not {"topic", "filter"} <= former.keys():
+            return None
+        has_other_example = former != finding.data == former | {"topic": finding.data.get("topic")}
+        return str(former["topic"]) if has_other_example else None
+
+    def _has_wider_leak(self, key: Key, finding: Draft | Finding, shown: ShownFaults) -> bool:
+        """Return whether the example of a leak has changed, although the former one still leaks.
+
+        Format 1 records no more of the leaked topics. The example is the first of them, so they have gained one.
+        """
+        former = self.former_leak(key, finding)
+        return former is not None and shown.has_topic(former)
 
     @cached_property
     def _with_faults(self) -> dict[tuple[str, str], list[Key]]:
@@ -126,10 +148,13 @@ def _faults_of(finding: Draft | Finding) -> ShownFaults | None:
     return faults_of(finding)
 
 
-def _examples(finding: Draft | Finding, shown: ShownFaults, are_routes_listed: bool) -> set[str]:
+def _examples(finding: Draft | Finding, shown: ShownFaults, accepted: ShownFaults) -> set[str]:
     """Return the keys of a finding's data that only give an example of its faults."""
-    examples = {"topic", "filter"} if shown.topics else set()
-    if are_routes_listed:
+    shown = shown.like(accepted)
+    examples = {"topic", "filter"} if shown.topics or shown.has_subsets else set()
+    if shown.has_scenarios:
+        examples.add("colour")
+    if shown.routes and accepted.routes:
         # A broker between the ends is no example. Another one on the same routes is a new fault.
         witness = finding.witness or Witness()
         ends = {witness.source, witness.destination}
@@ -138,15 +163,23 @@ def _examples(finding: Draft | Finding, shown: ShownFaults, are_routes_listed: b
 
 
 def _is_narrower(key: Key, stored: Key, examples: set[str]) -> bool:
-    """Return whether two keys have the same data, except for some `examples` and for lists that have lost items."""
+    """Return whether two keys have the same data, except for some `examples`, shorter lists and lower amounts.
+
+    A fault of normal operation is also narrower if it remains only in a failure.
+    """
     import json
 
     current, former = json.loads(key[2]), json.loads(stored[2])
-    if not (isinstance(current, dict) and isinstance(former, dict)) or current.keys() != former.keys():
+    if not (isinstance(current, dict) and isinstance(former, dict)):
         return False
-    for name in current.keys() - examples:
+    if current.keys() != former.keys() and current.keys() - _CONDITIONS != former.keys():
+        return False
+    for name in former.keys() - examples:
         if isinstance(current[name], list) and isinstance(former[name], list):
             if any(item not in former[name] for item in current[name]):
+                return False
+        elif name in _AMOUNTS and all(isinstance(data[name], int | float) for data in (current, former)):
+            if current[name] > former[name]:
                 return False
         elif current[name] != former[name]:
             return False
@@ -175,13 +208,13 @@ def read(path: str, access: Access | None = None, where: str = "--baseline") -> 
         raise UsageError(f"{where}: {path} is not JSON; create it with `momlint baseline write`") from error
     if not isinstance(document, dict) or not isinstance(document.get("findings"), list):
         raise UsageError(f"{where}: {path} is not a baseline; create it with `momlint baseline write`")
-    if document.get("version") != VERSION:
+    if document.get("version") not in (_FIRST_VERSION, VERSION):
         raise UsageError(f"{where}: {path} has an unsupported version; recreate it with `momlint baseline write`")
     known: Counter[Key] = Counter()
     faults: dict[Key, ShownFaults] = {}
     for number, entry in enumerate(document["findings"], 1):
         try:
-            key, count, shown = _read_entry(entry)
+            key, count, shown = _read_entry(entry, is_detailed=document["version"] == VERSION)
         except ValueError as error:
             raise UsageError(
                 f"{where}: {path}: entry {number} is invalid; run `momlint baseline write` again"
@@ -191,7 +224,7 @@ def read(path: str, access: Access | None = None, where: str = "--baseline") -> 
     return Baseline(os.path.dirname(path) or os.curdir, known, document.get("exact_examples") is True, faults)
 
 
-def _read_entry(entry: object) -> tuple[Key, int, ShownFaults | None]:
+def _read_entry(entry: object, *, is_detailed: bool) -> tuple[Key, int, ShownFaults | None]:
     """Return the key, the count and the faults of an entry. Raises `ValueError`."""
     from momlint.findings.shown_faults import from_json
 
@@ -200,7 +233,8 @@ def _read_entry(entry: object) -> tuple[Key, int, ShownFaults | None]:
             count = rest.get("count", 1)
             if rest.keys() <= {"count", "faults"} and type(count) is int and count > 0:
                 subject = without_lines(about) if isinstance(about, str) else about
-                return (file, code, _key_text(subject)), count, from_json(rest["faults"]) if "faults" in rest else None
+                shown = from_json(rest["faults"], is_detailed=is_detailed) if "faults" in rest else None
+                return (file, code, _key_text(subject)), count, shown
     raise ValueError(entry)
 
 
@@ -218,7 +252,8 @@ def of_findings(findings: Sequence[Finding], folder: str) -> Baseline:
         if finding.code not in NEVER:
             key = empty.key(finding.file, finding)
             known[key] += 1
-            _add_faults(faults, key, _faults_of(finding))
+            shown = _faults_of(finding)
+            _add_faults(faults, key, shown and shown.recorded())
     return Baseline(folder, known, any(finding.examples for finding in findings), faults)
 
 

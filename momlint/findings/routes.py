@@ -13,6 +13,8 @@ class RouteSet(NamedTuple):
     subscriber: str = ""
     publishers: int = 0
     brokers: Sequence[str] = ()
+    #: Whether it is a hop of a loop or a duplicate. `topic` is then the link's filter, which only format 1 records.
+    is_hop: bool = False
 
 
 class PackedRoutes(NamedTuple):
@@ -54,4 +56,46 @@ class LostTopics(Protocol):
         ...
 
 
-RoutePart: TypeAlias = RouteSet | PackedRoutes | LostTopics
+class RecordedSubset(NamedTuple):
+    """The topics that match all the `matching` filters and no `excluded` one, as a baseline records them."""
+
+    matching: tuple[str, ...]
+    excluded: tuple[str, ...] = ()
+
+
+class Subset(Protocol):
+    """Some of the topics of a filter, under the names that their publisher uses. See `LostTopics`."""
+
+    def recorded(self) -> RecordedSubset:
+        """Return the form for a baseline."""
+        ...
+
+    def first_beyond(self, accepted: Sequence[RecordedSubset]) -> str | None:
+        """Return one of the topics that no `accepted` subset has, or None."""
+        ...
+
+    def data(self) -> list[object]:
+        """Return the JSON data in which a worker sends it."""
+        ...
+
+    def has(self, topic: str) -> bool:
+        """Return whether it has a topic, under the name that the publisher's broker uses."""
+        ...
+
+
+class DetailedRoutes(NamedTuple):
+    """Routes that are faulty for a `subset` of their topics, or only in one `scenario`. Format 1 records neither.
+
+    Without a `subset`, the check does not tell which topics are faulty.
+    """
+
+    routes: RouteSet
+    subset: Subset | None = None
+    scenario: str = ""
+
+    def among(self, publishers: int) -> DetailedRoutes:
+        """Return the routes from some publishers."""
+        return self._replace(routes=self.routes._replace(publishers=self.routes.publishers & publishers))
+
+
+RoutePart: TypeAlias = RouteSet | PackedRoutes | DetailedRoutes | LostTopics

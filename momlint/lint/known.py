@@ -52,6 +52,8 @@ class _Matcher:
     def __init__(self, report: Report, baseline: Baseline, names: Mapping[str, FormerNames]) -> None:
         self.report, self.baseline, self.names = report, baseline, names
         self.left = dict(baseline.known)
+        #: The entries that a finding with the same key has taken.
+        self._taken: set[Key] = set()
         self._entries: dict[tuple[str, str], list[Key]] = defaultdict(list)
         for key in self.left:
             self._entries[key[:2]].append(key)
@@ -64,6 +66,7 @@ class _Matcher:
         for key in keys(finding):
             if self.left.get(key) and self._has_faults(key, finding):
                 self.left[key] -= 1
+                self._taken.add(key)
                 self.report.known.append(finding)
                 return True
         return False
@@ -81,6 +84,8 @@ class _Matcher:
         key = self.baseline.key_with_more_faults(finding.file, finding)
         if key is None or key == self.baseline.key(finding.file, finding):
             return False
+        if key in self._taken and self.baseline.former_leak(key, finding) is not None:
+            return False  # Another filter of the link still leaks the recorded topic.
         self.left[key] = max(self.left[key] - 1, 0)
         self.report.known.append(finding)
         return True

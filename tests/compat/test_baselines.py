@@ -78,7 +78,7 @@ def test_a_new_baseline_of_a_large_topology_compares_the_examples(case: None, ru
     assert run("baseline", "write", ".", "-o", "new.json").code == 0
     assert new_codes("new.json") == []
     written, released = (json.loads(Path(name).read_bytes()) for name in ("new.json", "491d104.json"))
-    assert written == {**released, "exact_examples": True}
+    assert written == {**released, "version": 2, "exact_examples": True}
     edit("new.json", '"a hop limit", "topic": "x"', '"a hop limit", "topic": "y"')
     assert new_codes("new.json") == ["MOM802"]
 

@@ -224,7 +224,7 @@ topics:
 def test_a_topic_that_is_lost_under_one_prefix_is_new_under_another() -> None:
     record(TWO_PREFIXES.format(filters="east/plant/alarms, east/plant/orders, west/plant/orders"))
     (finding,) = new_faults(TWO_PREFIXES.format(filters="east/plant/orders, west/plant/orders"))
-    assert "but not for `east/plant/alarms`" in finding.help
+    assert "but not for `plant/alarms` from `east`" in finding.help
 
 
 def test_an_entry_that_counts_its_routes_is_compared_with_the_count_of_the_finding() -> None:

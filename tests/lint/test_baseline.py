@@ -113,7 +113,7 @@ def test_paths_are_relative_to_the_baseline(run: Run) -> None:
         ("", "is not JSON"),
         ("[" * 100_000, "is not JSON"),
         ("[]", "is not a baseline"),
-        ('{"version": 2, "findings": []}', "has an unsupported version"),
+        ('{"version": 3, "findings": []}', "has an unsupported version"),
         ('{"version": 1, "findings": [{"file": "a", "code": "MOM302"}]}', "entry 1 is invalid"),
         (
             '{"version": 1, "findings": [{"file": "a", "code": "MOM302", "about": {}, "count": 0}]}',

@@ -17,6 +17,7 @@ from momlint.analysers.catalogue import Check
 from momlint.analysers.checks import checks_of
 from momlint.analysers.conclusions import Conclusion, Conclusions, Disagreement
 from momlint.analysers.interface import Analysis, FleetServices, Outcome, Request
+from momlint.analysers.ledger import FaultyRoutes
 from momlint.analysers.stopping import stopped_analysis
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
@@ -84,8 +85,13 @@ class _BridgedAnalysis:
         return run_stages(context, structure)
 
     def drafts(self) -> Iterator[Draft]:
-        """Yield the findings of the built-in and the custom rules. Those of disabled rules affect the verdict too."""
-        yield from self._results.conclusions.drafts
+        """Return the findings of the built-in and the custom rules. Those of disabled rules affect the verdict too."""
+        conclusions = self._results.conclusions
+        if not (faulty := conclusions.of(FaultyRoutes)):
+            return iter(conclusions.drafts)
+        from momlint.analysers.bridged.deliveries.omitted_routes import with_omitted_routes
+
+        return iter(with_omitted_routes(conclusions.drafts, faulty))
 
     def disagreed(self, code: str, error: ReplayError) -> None:
         """Record an engine disagreement for `outcome` to report."""

@@ -39,7 +39,7 @@ import pyarrow as pa
 
 from momlint.base.credentials import FileCredentials, SourceLines, credentials_of
 from momlint.base.phrasing import Phrase
-from momlint.findings.routes import BlockingLink, FilterRule, PackedRoutes, RoutePart, RouteSet
+from momlint.findings.routes import BlockingLink, DetailedRoutes, FilterRule, PackedRoutes, RoutePart, RouteSet
 
 #: The column with the number of the unit.
 UNIT = "unit"
@@ -209,7 +209,8 @@ def _routes_to_json(parts: Sequence[RoutePart]) -> str:
     lists: list[list[str]] = []
     items: list[tuple[object, ...]] = []
     blocked: list[object] = []
-    for part in parts:
+    for given in parts:
+        part = given.routes if isinstance(given, DetailedRoutes) else given
         if not isinstance(part, RouteSet | PackedRoutes):
             blocked.append(part)
             continue
@@ -218,7 +219,8 @@ def _routes_to_json(parts: Sequence[RoutePart]) -> str:
             lists.append([*part.brokers])
         number = numbers[id(part.brokers)]
         if isinstance(part, RouteSet):
-            items.append((number, f"{part.publishers:x}", part.topic, part.subscriber))
+            detail = (given.scenario, given.subset and given.subset.data()) if isinstance(given, DetailedRoutes) else ()
+            items.append((number, f"{part.publishers:x}", part.topic, part.subscriber, part.is_hop, *detail))
         else:
             items.append((number, part.pairs.hex()))
     return json.dumps([lists, items, blocked])
@@ -228,11 +230,13 @@ def _routes_from_json(text: str) -> tuple[RoutePart, ...]:
     lists, items, blocked = json.loads(text)
     brokers = [tuple(names) for names in lists]
     parts: list[RoutePart] = []
-    for number, digits, *ends in items:
-        if ends:
-            parts.append(RouteSet(ends[0], ends[1], int(digits, 16), brokers[number]))
-        else:
+    for number, digits, *rest in items:
+        if not rest:
             parts.append(PackedRoutes(bytes.fromhex(digits), brokers[number]))
+            continue
+        topic, subscriber, is_hop, *detail = rest
+        routes = RouteSet(topic, subscriber, int(digits, 16), brokers[number], is_hop)
+        parts.append(_detailed(routes, *detail) if detail else routes)
     if blocked:
         from momlint.analysers.bridged.deliveries.blocked_topics import BlockedTopics
 
@@ -240,6 +244,12 @@ def _routes_from_json(text: str) -> tuple[RoutePart, ...]:
             link = BlockingLink(topic, arriving, sender, receiver, tuple(FilterRule(*rule) for rule in rules))
             parts.append(BlockedTopics(link, syntax, cause))
     return tuple(parts)
+
+
+def _detailed(routes: RouteSet, scenario: str, subset: Any) -> DetailedRoutes:
+    from momlint.analysers.bridged.model.topic_subsets import TopicSubset
+
+    return DetailedRoutes(routes, subset and TopicSubset.from_data(subset), scenario)
 
 
 def _optional(inner: ArrowColumn) -> ArrowColumn:

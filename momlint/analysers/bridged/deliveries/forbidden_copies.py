@@ -11,7 +11,7 @@ from functools import partial
 from itertools import islice
 
 from momlint.analysers.bridged.deliveries.confirming import MAX_CONFIRMED, SolverShare
-from momlint.analysers.bridged.deliveries.violations import MAX_EXAMPLES, DeliveryVerdict, Trip
+from momlint.analysers.bridged.deliveries.violations import MAX_EXAMPLES, DeliveryVerdict, Trip, subset_of
 from momlint.analysers.bridged.model.form import BridgedNetwork
 from momlint.analysers.bridged.model.requirements import Requirement
 from momlint.analysers.bridged.search.arrivals import FewestLinkPaths, bit_set, members_of, origins_at
@@ -56,11 +56,13 @@ class ForbiddenCopies:
             sources = arrivals.undropped(origins_at(arrivals.spots, spots), spots)
             if sources:
                 claims.append(ArrivalClaim((next(members_of(sources)),), (spots,), arrives=True))
+                subset = subset_of(self._verdict.net, followed)
+                detail = self._verdict.add_detail("MOM819", self._requirement, reader, sources, subset)
                 # A failure scenario reports only new publishers, so each of the first ones needs an example.
                 for source in islice(members_of(self._expose(reader, sources)), MAX_EXAMPLES):
                     path = arrivals.shortest_path(source, spots)
                     trip = Trip.of_class(self._requirement, followed, source, reader.broker, path)
-                    self._verdict.forbidden.append(trip._replace(reader=reader))
+                    self._verdict.forbidden.append(trip._replace(reader=reader, detail=detail))
             elif not arrivals.search.growth:
                 senders = self._share.publishers(followed, bit_set(arrivals.senders), [spots])
                 claims.append(ArrivalClaim(senders, (spots,), arrives=False))
@@ -81,7 +83,7 @@ class ForbiddenCopies:
         verdict = self._verdict
         arrivals = followed.arrivals
         named = partial(verdict.net.named_in, self._never)
-        leaking = 0
+        leaking, subset = 0, None
         paths: dict[int, FewestLinkPaths] = {}
         claims: list[ArrivalClaim] = []
         for state, copy in enumerate(arrivals.search.copies):
@@ -93,6 +95,8 @@ class ForbiddenCopies:
                 continue
             leaking |= sources
             verdict.leaked[self._name, broker] = verdict.leaked.get((self._name, broker), 0) | sources
+            subset = subset or subset_of(verdict.net, followed)
+            detail = verdict.add_detail("MOM819", self._requirement, broker, sources, subset)
             source = next(members_of(sources))
             if len(claims) < MAX_CONFIRMED:
                 claims.append(ArrivalClaim((source,), ([copy.spot],), arrives=True))
@@ -105,7 +109,8 @@ class ForbiddenCopies:
                 # End the example where it first enters the forbidden broker.
                 brokers_on_path = [named(verdict.net.arcs[step.arc].head) for step in path]
                 length = brokers_on_path.index(broker) + 1 if path else 0
-                verdict.forbidden.append(Trip.of_class(self._requirement, followed, source, broker, path[:length]))
+                trip = Trip.of_class(self._requirement, followed, source, broker, path[:length])
+                verdict.forbidden.append(trip._replace(detail=detail))
         if arrivals.search.growth and not leaking:
             # The search stopped at a topic that keeps growing, so a later name may leak.
             self.needs_saturation = True

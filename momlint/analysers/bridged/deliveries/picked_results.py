@@ -25,6 +25,7 @@ from momlint.analysers.bridged.model.scenarios import Scenario
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.search.arrivals import members_of
 from momlint.findings import Place
+from momlint.findings.routes import DetailedRoutes
 
 Key = TypeVar("Key")
 
@@ -43,8 +44,13 @@ def combined(ways: Ways, verdicts: Sequence[tuple[Way, DeliveryVerdict]]) -> Del
     others = [verdict for _, verdict in verdicts[1:]]
     if not others:
         return first
+    details: dict[tuple[str, object], list[DetailedRoutes]] = {}
+    for verdict in (first, *others):
+        for key, described in verdict.details.items():
+            details.setdefault(key, []).extend(described)
     return replace(
         first,
+        details=details,
         undelivered=_union(verdict.undelivered for verdict in (first, *others)),
         cut_beyond=_union(verdict.cut_beyond for verdict in (first, *others)),
         too_far=_union(verdict.too_far for verdict in (first, *others)),

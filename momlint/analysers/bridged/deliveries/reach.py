@@ -87,6 +87,7 @@ def _draft(outcomes: Outcomes, kind: str, cause: _Cause) -> Draft:
     related = _related(outcomes, cause, changes)
     topics = tuple(dict.fromkeys(message.need.entry for message in cause.missing if message.need.entry is not None))
     faults: list[RoutePart] = [*_routes_of(net, cause.missing), *blocked_topics(net, cause.missing)]
+    faults += (detail for message in cause.missing for detail in message.details)
     affected = Affected(topics, _count_routes(cause.missing), faults)
     routes = tuple(
         (net.names[lost.source] if lost.is_known else "", net.names[lost.need.broker], lost.need.place)

@@ -28,20 +28,24 @@ from momlint.analysers.bridged.deliveries.stopped_clients import (
     refused_names,
     refused_reader,
 )
-from momlint.analysers.bridged.deliveries.violations import MAX_EXAMPLES, DeliveryVerdict, Lost, Trip
+from momlint.analysers.bridged.deliveries.violations import MAX_EXAMPLES, DeliveryVerdict, Lost, Trip, subset_of
 from momlint.analysers.bridged.matching.patterns import Tokens, TooLarge, TopicSets, whole
 from momlint.analysers.bridged.model.delays import Time, time_limit
 from momlint.analysers.bridged.model.form import BridgedNetwork
 from momlint.analysers.bridged.model.requirements import Requirement, Subscriber
+from momlint.analysers.bridged.model.topic_subsets import TopicSubset
 from momlint.analysers.bridged.search.arrivals import bit_set, members_of, origins_at
 from momlint.analysers.bridged.search.following import Followed
 from momlint.analysers.bridged.search.states import Path
 from momlint.analysers.bridged.search.topic_class import BrokerTopic
 from momlint.analysers.bridged.solver.cross_check import ArrivalClaim, CrossCheck
+from momlint.findings.routes import DetailedRoutes
 from momlint.findings.verdict import Property
 
 #: Consecutive requirements often have the same thousands of publishers.
 _publisher_set = lru_cache(maxsize=1)(bit_set)
+#: For this many pairs of a class and a subscriber that has lost all its routes, a baseline learns the lost topics.
+_MAX_DETAILS = 20_000
 
 
 class _Publishers(NamedTuple):
@@ -126,6 +130,9 @@ class RequiredRoutes:
         self._name = requirement.topic.name
         self._has_late_example = False
         self._worst_time: Time = 0
+        #: The topics of the class that is being judged. Saturation has no classes.
+        self._subset: TopicSubset | None = None
+        self._skipped_pairs = 0
         #: ``max_latency_ms`` in the topology's unit of time, if the requirement has it.
         self.latency_budget = time_limit(verdict.net, requirement.topic)
         #: Whether a budget is undecided for some class.
@@ -152,6 +159,7 @@ class RequiredRoutes:
 
         The search stops at a topic that a loop keeps lengthening. Such a class counts as lost only if `is_final`.
         """
+        self._subset = subset_of(self._verdict.net, followed)
         reach = _ClassReach(self._verdict.net, followed, self._requirement.topic.max_hops)
         may_arrive_later = bool(followed.arrivals.search.growth) and not is_final
         claims = _Claims()
@@ -218,7 +226,21 @@ class RequiredRoutes:
         """Return all subscribers. Once there are enough examples, omit those for which a class can change nothing."""
         if len(self._verdict.lost) < MAX_EXAMPLES:
             return range(len(self._required))
-        return sorted({*self._open, *followed.accepted})
+        judged = {*self._open, *followed.accepted}
+        if self._skipped_pairs <= _MAX_DETAILS:
+            self._skipped_pairs += len(self._required) - len(judged)
+            is_last = self._skipped_pairs > _MAX_DETAILS
+            for number, required in enumerate(self._required):
+                subscriber = self._requirement.subscribers[number]
+                if is_last:  # A baseline then accepts all topics of the lost routes.
+                    self._verdict.add_detail("MOM803", self._requirement, subscriber, required, subset=None)
+                elif number not in judged and required & followed.publishers:
+                    self._add_detail("MOM803", number, required & followed.publishers)
+        return sorted(judged)
+
+    def _add_detail(self, code: str, number: int, publishers: int) -> DetailedRoutes:
+        subscriber = self._requirement.subscribers[number]
+        return self._verdict.add_detail(code, self._requirement, subscriber, publishers, self._subset)
 
     def _confirm(self, followed: Followed, reach: _ClassReach, claims: _Claims) -> None:
         """Let the solver confirm the results for a class. Raises `ReplayError` if it disagrees."""
@@ -243,7 +265,7 @@ class RequiredRoutes:
         """Record the violations that the topic classes do not show, because they are endless. Raises `TooLarge`."""
         from momlint.analysers.bridged.search.saturation import Saturation, SaturationGoal
 
-        requirement = self._requirement
+        requirement, self._subset = self._requirement, None
         saturation = Saturation(net, requirement._replace(never=(), readers=()))
         for source, topic, reached_goals in saturation.outcomes():
             publisher = 1 << source
@@ -276,6 +298,7 @@ class RequiredRoutes:
         for number, publishers in slow.publishers.items():
             route = self._name, subscribers[number]
             verdict.too_slow[route] = verdict.too_slow.get(route, 0) | publishers
+            self._add_detail("MOM601", number, publishers)
         if slow.publishers and slow.worst_time > self._worst_time:
             source, number, path = slow.worst_route()
             verdict.slowest[self._name] = Trip.of_class(
@@ -353,14 +376,17 @@ class RequiredRoutes:
         after = verdict.undelivered[self._name, subscriber] = before | publishers
         if after == self._required[number]:
             self._open.discard(number)
+        detail = self._add_detail("MOM803", number, publishers)
         if after != before or len(verdict.lost) < MAX_EXAMPLES:
-            verdict.lost.append(Lost(self._requirement, subscriber, publishers, topic, nearly, diversion, refusal))
+            loss = Lost(self._requirement, subscriber, publishers, topic, nearly, diversion, refusal, detail)
+            verdict.lost.append(loss)
 
     def _record_too_far(self, number: int, publishers: int) -> bool:
         """Record the publishers whose first copy needs too many links. Return whether an example is still needed."""
         verdict = self._verdict
         subscriber = self._requirement.subscribers[number]
         verdict.too_far[self._name, subscriber] = verdict.too_far.get((self._name, subscriber), 0) | publishers
+        self._add_detail("MOM602", number, publishers)
         is_first = not self._has_late_example
         self._has_late_example = True
         return is_first

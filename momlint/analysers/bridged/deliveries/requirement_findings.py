@@ -41,7 +41,7 @@ from momlint.base.errors import ReplayError
 from momlint.base.phrasing import counted, joined, phrase
 from momlint.base.spelling import WORD, is_slip
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
-from momlint.findings.routes import RouteSet
+from momlint.findings.routes import RoutePart, RouteSet
 from momlint.model.facts.inlets import Inlet
 from momlint.model.facts.stores import Location
 from momlint.model.topology.resolved_clients import ClientEnd
@@ -89,7 +89,9 @@ def _leak_drafts(verdict: DeliveryVerdict) -> Iterator[Draft]:
         first = trips[0]
         draft = findings.draft(first) if first.reader is None else _reader_draft(verdict, first, first.reader)
         routes = [*dict.fromkeys(trip.route for trip in trips), *without_example[first.requirement.topic.name]]
-        return replace(draft, faults=[verdict.leaked_routes(route, first.requirement.label) for route in routes])
+        faults: list[RoutePart] = [verdict.leaked_routes(route, first.requirement.label) for route in routes]
+        faults += (trip.detail.among(verdict.leaked[trip.route]) for trip in trips if trip.detail is not None)
+        return replace(draft, faults=faults)
 
     yield from within_limit(verdict.net, by_link.values(), draft_of)
     yield from within_limit(verdict.net, by_reader.values(), draft_of)
@@ -100,7 +102,7 @@ def _budget_drafts(verdict: DeliveryVerdict) -> Iterator[Draft]:
     late: dict[str, Trip] = {}
     for trip in verdict.late:
         late.setdefault(trip.requirement.label, trip)
-    too_far = routes_by_label(verdict.net, verdict.too_far, verdict.late)
+    too_far = routes_by_label(verdict, "MOM602", verdict.too_far, verdict.late)
     yield from within_limit(verdict.net, late.values(), partial(_hops_draft, verdict, too_far))
     slowest: dict[str, Trip] = {}
     for trip in verdict.slowest.values():
@@ -108,7 +110,7 @@ def _budget_drafts(verdict: DeliveryVerdict) -> Iterator[Draft]:
     slow_routes: Counter[str] = Counter()
     for (name, _), publishers in verdict.too_slow.items():
         slow_routes[name] += publishers.bit_count()
-    too_slow = routes_by_label(verdict.net, verdict.too_slow, verdict.slowest.values())
+    too_slow = routes_by_label(verdict, "MOM601", verdict.too_slow, verdict.slowest.values())
     yield from within_limit(verdict.net, slowest.values(), partial(_latency_draft, verdict, slow_routes, too_slow))
 
 
@@ -156,7 +158,13 @@ def causes(lost: Sequence[Lost], outcomes: Outcomes) -> tuple[list[UndeliveredMe
             else:
                 is_unexplained = is_cut_short and need not in changes and search.are_linked(source, need.broker)
                 message = UndeliveredMessage(
-                    source, topic, need, changes.get(need), others=others, is_unexplained=is_unexplained
+                    source,
+                    topic,
+                    need,
+                    changes.get(need),
+                    others=others,
+                    is_unexplained=is_unexplained,
+                    details=loss.details(1 << source | others),
                 )
                 missing.append(message)
     return missing, [*drafts.values()]
@@ -167,7 +175,7 @@ def _add_loss(drafts: dict[tuple[object, ...], Draft], net: BridgedNetwork, loss
     key = loss.subscriber.place, loss.subscriber.broker
     first = drafts.get(key, draft)
     routes = RouteSet(loss.requirement.label, net.names[loss.subscriber.broker], loss.publishers, net.names)
-    drafts[key] = replace(first, faults=(*first.faults, routes))
+    drafts[key] = replace(first, faults=(*first.faults, routes, *loss.details(loss.publishers)))
 
 
 def _sample_messages(lost: Sequence[Lost]) -> dict[tuple[int, Tokens], list[tuple[Lost, int]]]:
@@ -196,6 +204,7 @@ def _diverted(loss: Lost) -> UndeliveredMessage:
         others=others,
         diversion=loss.diversion,
         queue="" if queue is None else queue.name,
+        details=loss.details(loss.publishers),
     )
 
 
@@ -380,7 +389,7 @@ def forbidden_takeover(net: BridgedNetwork, requirement: Requirement, failed: in
 
 
 def _latency_draft(
-    verdict: DeliveryVerdict, slow_routes: Counter[str], routes: Mapping[str, list[RouteSet]], trip: Trip
+    verdict: DeliveryVerdict, slow_routes: Counter[str], routes: Mapping[str, list[RoutePart]], trip: Trip
 ) -> Draft:
     net, topic = trip.net or verdict.net, trip.requirement.topic
     arcs = [net.arcs[step.arc] for step in trip.path]
@@ -420,7 +429,7 @@ def _causes_of_length(net: BridgedNetwork, trip: Trip) -> tuple[RelatedDraft, ..
     return tuple(related)
 
 
-def _hops_draft(verdict: DeliveryVerdict, routes: Mapping[str, list[RouteSet]], trip: Trip) -> Draft:
+def _hops_draft(verdict: DeliveryVerdict, routes: Mapping[str, list[RoutePart]], trip: Trip) -> Draft:
     net, topic = trip.net or verdict.net, trip.requirement.topic
     source, broker, text = net.names[trip.source], net.names[trip.broker], net.language.text(trip.topic)
     hops = sum(net.hops_of(net.arcs[step.arc]) for step in trip.path)

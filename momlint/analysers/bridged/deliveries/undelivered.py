@@ -23,6 +23,7 @@ from momlint.analysers.bridged.search.classes import Classes, Rewritten
 from momlint.analysers.bridged.search.graph import compute_outcome
 from momlint.analysers.bridged.search.scope import FilterIndex
 from momlint.base.errors import ReplayError
+from momlint.findings.routes import DetailedRoutes
 
 #: The number of messages whose cause is searched for. The rest are reported at the subscription.
 MAX_CLASSES = 200
@@ -52,6 +53,8 @@ class UndeliveredMessage:
     queue: str = ""
     #: Whether links lead to the subscription, but the search for the changes ended at a limit.
     is_unexplained: bool = False
+    #: The routes and the class of a required topic, for a baseline.
+    details: Sequence[DetailedRoutes] = ()
 
 
 def missing(outcomes: Outcomes) -> Iterator[UndeliveredMessage]:

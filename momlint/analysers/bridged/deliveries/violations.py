@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
-from typing import NamedTuple
+from typing import NamedTuple, TypeVar
 
 from momlint.analysers.bridged.choices.certainty import Diversion
 from momlint.analysers.bridged.deliveries.stopped_clients import (
@@ -14,10 +14,12 @@ from momlint.analysers.bridged.deliveries.stopped_clients import (
 from momlint.analysers.bridged.matching.patterns import Tokens
 from momlint.analysers.bridged.model.form import BridgedNetwork
 from momlint.analysers.bridged.model.requirements import Requirement, Subscriber
+from momlint.analysers.bridged.model.topic_subsets import TopicSubset
+from momlint.analysers.bridged.search.arrivals import members_of
 from momlint.analysers.bridged.search.classes import Rewritten
 from momlint.analysers.bridged.search.following import Followed
 from momlint.analysers.bridged.search.states import Path
-from momlint.findings.routes import RouteSet
+from momlint.findings.routes import DetailedRoutes, RoutePart, RouteSet
 from momlint.model.topology.resolved_clients import ClientEnd
 
 #: The number of examples of each kind. Beyond it, `DeliveryVerdict.lost` grows only for routes without an example.
@@ -30,6 +32,7 @@ class Lost(NamedTuple):
     - `nearly`: the publishers whose message reaches the subscriber's broker, but not its queue.
     - `diversion`: the run-time choice to blame, if the topic arrives under other choices.
     - `refusal`: the subscribing client, if the topic arrives under a name that it may not read.
+    - `detail`: the routes and the class of the topic, for a baseline.
     """
 
     requirement: Requirement
@@ -39,6 +42,11 @@ class Lost(NamedTuple):
     nearly: int
     diversion: Diversion | None = None
     refusal: StoppedClient | None = None
+    detail: DetailedRoutes | None = None
+
+    def details(self, publishers: int) -> tuple[DetailedRoutes, ...]:
+        """Describe the loss of some publishers for a baseline."""
+        return () if self.detail is None else (self.detail.among(publishers),)
 
 
 class Trip(NamedTuple):
@@ -46,6 +54,7 @@ class Trip(NamedTuple):
 
     `net` is the topology of `path`, if that differs from the verdict's because an address has another pick.
     `reader` is the forbidden client at `broker`, if it is not the broker itself that is forbidden.
+    `detail` describes the routes and the class of a forbidden copy for a baseline.
     """
 
     requirement: Requirement
@@ -56,6 +65,7 @@ class Trip(NamedTuple):
     path: Path
     net: BridgedNetwork | None = None
     reader: ClientEnd | None = None
+    detail: DetailedRoutes | None = None
 
     @classmethod
     def of_class(cls, requirement: Requirement, followed: Followed, source: int, broker: int, path: Path) -> Trip:
@@ -76,6 +86,15 @@ class Trip(NamedTuple):
         return self.requirement.topic.name, self.reader or self.broker
 
 
+#: The key of a requirement, and a subscriber or a forbidden broker or client.
+_Route = TypeVar("_Route", bound=tuple[str, Subscriber | int | ClientEnd])
+
+
+def subset_of(net: BridgedNetwork, followed: Followed) -> TopicSubset:
+    """Return the topics of a class. Its publishers have the same prefix."""
+    return TopicSubset.of(net, next(members_of(followed.publishers)), followed.topic_class.topics.rest())
+
+
 def route_sets(net: BridgedNetwork, routes: Mapping[tuple[str, Subscriber], int]) -> list[RouteSet]:
     """Describe some routes for a baseline. `routes` has the publishers by topic and subscriber."""
     described = []
@@ -85,14 +104,16 @@ def route_sets(net: BridgedNetwork, routes: Mapping[tuple[str, Subscriber], int]
 
 
 def routes_by_label(
-    net: BridgedNetwork, routes: Mapping[tuple[str, Subscriber], int], examples: Iterable[Trip]
-) -> dict[str, list[RouteSet]]:
-    """Like `route_sets`, for each label of a requirement. `examples` has a trip for each requirement of the routes."""
+    verdict: DeliveryVerdict, code: str, routes: Mapping[tuple[str, Subscriber], int], examples: Iterable[Trip]
+) -> dict[str, list[RoutePart]]:
+    """Describe the routes that violate a rule, by label. `examples` has a trip for each requirement of the routes."""
     labels = {trip.requirement.topic.name: trip.requirement.label for trip in examples}
-    described: dict[str, list[RouteSet]] = defaultdict(list)
-    for route in route_sets(net, routes):
+    described: dict[str, list[RoutePart]] = defaultdict(list)
+    for route in route_sets(verdict.net, routes):
         label = labels.get(route.topic, route.topic)
         described[label].append(route._replace(topic=label))
+    for detail in verdict.details_of(code, routes):
+        described[detail.routes.topic].append(detail)
     return described
 
 
@@ -106,6 +127,7 @@ class DeliveryVerdict:
     rights are unknown is in `leaked` if a copy reaches its broker. `stopped` has the clients with a faulty link.
     `too_slow` is like `too_far` for ``max_latency_ms``, and `slowest` has the worst such copy of each requirement.
     `cut_beyond` is like `undelivered` for the routes with an unprotected end that a failure cuts in the core (MOM510).
+    `details` has the topic classes that violate each route, by the code of the rule. Read it with `details_of`.
     """
 
     net: BridgedNetwork
@@ -121,6 +143,38 @@ class DeliveryVerdict:
     too_slow: dict[tuple[str, Subscriber], int] = field(default_factory=dict)
     slowest: dict[str, Trip] = field(default_factory=dict)
     cut_beyond: dict[tuple[str, Subscriber], int] = field(default_factory=dict)
+    details: dict[tuple[str, object], list[DetailedRoutes]] = field(default_factory=dict)
+
+    def add_detail(
+        self,
+        code: str,
+        requirement: Requirement,
+        target: Subscriber | int | ClientEnd,
+        publishers: int,
+        subset: TopicSubset | None,
+    ) -> DetailedRoutes:
+        """Record that a `subset` of a requirement's topics violates a rule on some routes, and return that record."""
+        routes = RouteSet(requirement.label, self._name_of(target), publishers, self.net.names)
+        detail = DetailedRoutes(routes, subset)
+        self.details.setdefault((code, (requirement.topic.name, target)), []).append(detail)
+        return detail
+
+    def details_of(self, code: str, routes: Mapping[_Route, int]) -> list[DetailedRoutes]:
+        """Describe some routes that violate a rule for a baseline. `routes` is like `undelivered` or `leaked`."""
+        described = []
+        for route, publishers in routes.items():
+            details = self.details.get((code, route), ())
+            described += [detail.among(publishers) for detail in details if detail.routes.publishers & publishers]
+        return described
+
+    def _name_of(self, target: Subscriber | int | ClientEnd) -> str:
+        """Name a forbidden broker or client, or the client, queue or broker that subscribes."""
+        if isinstance(target, int):
+            return self.net.names[target]
+        if isinstance(target, ClientEnd):
+            return target.name
+        end = target.client or target.queue
+        return self.net.names[target.broker] if end is None else end.name
 
     def stops(self, key: str, client: ClientEnd | None) -> bool:
         """Return whether the link of a client loses messages of a requirement. None stands for a broker."""
@@ -128,9 +182,7 @@ class DeliveryVerdict:
 
     def leaked_routes(self, route: tuple[str, int | ClientEnd], label: str) -> RouteSet:
         """Describe an item of `leaked` for a baseline."""
-        _, target = route
-        name = self.net.names[target] if isinstance(target, int) else target.name
-        return RouteSet(label, name, self.leaked.get(route, 0), self.net.names)
+        return RouteSet(label, self._name_of(route[1]), self.leaked.get(route, 0), self.net.names)
 
     @property
     def violated(self) -> set[str]:

@@ -74,6 +74,7 @@ class LostRoutes:
                 tuple(topics), sum(map(int.bit_count, routes.values())), route_sets(scenario.net, routes)
             ),
         )
+        draft = replace(draft, faults=verdict.details_of("MOM803", interrupted))
         unread = name_after_failover(scenario, verdict.lost, key, next(members_of(publishers)), subscriber)
         if unread is not None:
             return with_unread_name(draft, unread)

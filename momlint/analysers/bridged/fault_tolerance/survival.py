@@ -34,6 +34,7 @@ from functools import cached_property
 from momlint.analysers.bridged.deliveries import reach
 from momlint.analysers.bridged.deliveries.client_findings import stopped_client
 from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict
+from momlint.analysers.bridged.deliveries.omitted_routes import in_scenario
 from momlint.analysers.bridged.deliveries.requirement_findings import forbidden_takeover, requirement_drafts
 from momlint.analysers.bridged.fault_tolerance.exemptions import (
     Exempt,
@@ -55,7 +56,7 @@ from momlint.analysers.bridged.model.scenarios import (
 )
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.propagation.pruning import Pruner
-from momlint.analysers.ledger import Ledger
+from momlint.analysers.ledger import FaultyRoutes, Ledger
 from momlint.findings import Draft
 from momlint.model.topology.resolved_clients import ClientEnd
 
@@ -115,6 +116,7 @@ class Survival:
         """Record and return the verdict of normal operation. The empty verdict `into` keeps a partial result."""
         verdict = self._search.normally(into)
         self._record(verdict, "MOM803")
+        self._record_details(verdict, "", with_losses=True)
         return verdict
 
     # Colours
@@ -126,7 +128,11 @@ class Survival:
         connected = RequiredPublishers(scenario, self.requirements)
         exempt = connected.exemptions.count(self.all_routes)
         verdict = self._violations(scenario, self.requirements if at_risk is None else at_risk, connected)
-        return self._colour_findings(scenario, requirement_drafts(verdict), connected.exemptions, exempt)
+        assert scenario.colour is not None
+        name = scenario.colour.name
+        self._record_details(verdict, name, with_losses=True)
+        drafts = (in_scenario(draft, name) for draft in requirement_drafts(verdict))
+        return self._colour_findings(scenario, drafts, connected.exemptions, exempt)
 
     def in_harmless_colour(self, scenario: Scenario, exemptions: ScenarioExemptions, exempt: Exempt) -> list[Draft]:
         """Like `in_colour`, for a colour that is known to violate no requirement."""
@@ -188,6 +194,7 @@ class Survival:
     def tolerating(self, scenario: Scenario, verdict: DeliveryVerdict) -> list[Draft]:
         """Return the findings of a tolerated failure, given the `verdict` that `after_tolerated` has returned."""
         # The budgets and ``never`` get the same findings as in a colour.
+        self._record_details(verdict, "", with_losses=False)
         drafts = [*requirement_drafts(replace(verdict, lost=[], stopped={}))]
         drafts += (replace(stopped_client(client), code="MOM502") for client in verdict.stopped.values())
         drafts += self._forbidden_takeovers(scenario)
@@ -245,6 +252,18 @@ class Survival:
                 self.ledger.leave_unchecked(f"the rights of the service `{target.name}` are unknown", [key])
             else:
                 self.ledger.violate("MOM819", [key])
+
+    def _record_details(self, verdict: DeliveryVerdict, scenario: str, *, with_losses: bool) -> None:
+        """Record the violations for a baseline. Some get no finding, because their cause has one already."""
+        by_code = {
+            "MOM803": verdict.details_of("MOM803", verdict.undelivered) if with_losses else [],
+            "MOM819": verdict.details_of("MOM819", verdict.leaked),
+            "MOM601": verdict.details_of("MOM601", verdict.too_slow),
+            "MOM602": verdict.details_of("MOM602", verdict.too_far),
+        }
+        for code, details in by_code.items():
+            if details:
+                self.ledger.add([FaultyRoutes(code, [detail._replace(scenario=scenario) for detail in details])])
 
     def _record_exempt(self, scenario: Scenario, exempt: Exempt) -> None:
         self.has_disconnected = exempt.routes.total() > exempt.stranded or bool(exempt.moved)

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import NamedTuple
 
-from momlint.analysers.bridged.matching.patterns import Constrained, Constraint, Pattern, exactly, whole
+from momlint.analysers.bridged.matching.patterns import Constrained, Constraint, Pattern, Tokens, exactly, whole
 from momlint.analysers.bridged.model.form import BridgedNetwork
 from momlint.analysers.bridged.model.prefixes import overlap
 
@@ -18,12 +19,7 @@ class TopicPart(NamedTuple):
     def with_prefix_of(self, net: BridgedNetwork, server: int, published: Pattern) -> list[Constrained]:
         """Return the sets with the topic prefix of `server`. `published` is the whole filter there."""
         old, new = net.prefixes[self.broker], net.prefixes[server]
-
-        def with_new_prefix(constraint: Constraint) -> Constraint:
-            places = constraint.places if overlap(constraint.strip, old) else frozenset()
-            for token in old[len(constraint.strip) :]:
-                places = constraint.pattern.step(places, token, net.language.separator)
-            return Constraint(constraint.pattern, (*new, *constraint.strip[len(old) :]), places)
+        with_new_prefix = partial(with_other_prefix, old=old, new=new, separator=net.language.separator)
 
         # No client can publish the prefix alone.
         empty_topics = whole(exactly(new)), whole(exactly((*new, "")))
@@ -35,3 +31,11 @@ class TopicPart(NamedTuple):
                 )
             )
         return renamed
+
+
+def with_other_prefix(constraint: Constraint, old: Tokens, new: Tokens, separator: str) -> Constraint:
+    """Return a constraint on topics that begin with `old`, after `new` has replaced that prefix."""
+    places = constraint.places if overlap(constraint.strip, old) else frozenset()
+    for token in old[len(constraint.strip) :]:
+        places = constraint.pattern.step(places, token, separator)
+    return Constraint(constraint.pattern, (*new, *constraint.strip[len(old) :]), places)

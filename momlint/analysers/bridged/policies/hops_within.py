@@ -49,7 +49,7 @@ def hops_within(policy: CustomRule, outcomes: Outcomes) -> Iterator[Draft]:
         trips: dict[str, Trip] = {}
         for trip in verdict.late:
             trips.setdefault(trip.requirement.label, trip)
-        too_far = routes_by_label(verdict.net, verdict.too_far, verdict.late)
+        too_far = routes_by_label(verdict, "MOM602", verdict.too_far, verdict.late)
         drafts = [replace(_too_long(policy, verdict, trips[label], entries), faults=too_far[label]) for label in trips]
         yield from in_scenario(drafts, scenario)
         routes = [route for route in routes if route.label not in trips]

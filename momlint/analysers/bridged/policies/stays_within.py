@@ -32,7 +32,7 @@ from momlint.analysers.custom_rules.form import CustomRule
 from momlint.analysers.ledger import Ledger
 from momlint.base.phrasing import phrase
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Severity, Witness
-from momlint.findings.routes import RouteSet
+from momlint.findings.routes import RoutePart
 from momlint.model.topology.forbidden import ForbiddenBrokers
 from momlint.model.topology.membership import declared_members
 from momlint.model.topology.resolved import Topic
@@ -168,12 +168,13 @@ class _Confinement:
         """Return the entries and the number of publishers whose messages reach each of some brokers."""
         labels: dict[int, dict[str, None]] = defaultdict(dict)
         origins: dict[int, int] = defaultdict(int)
-        routes: dict[int, list[RouteSet]] = defaultdict(list)
+        routes: dict[int, list[RoutePart]] = defaultdict(list)
         for (key, broker), publishers in verdict.leaked.items():
             if isinstance(broker, int) and broker in brokers:
                 labels[broker][search.by_key[key].label] = None
                 origins[broker] |= publishers
                 routes[broker].append(verdict.leaked_routes((key, broker), search.by_key[key].label))
+                routes[broker] += verdict.details_of("MOM819", {(key, broker): publishers})
         return {broker: _of_entries(labels[broker], origins[broker].bit_count(), routes[broker]) for broker in labels}
 
     def _escape(self, label: str, broker: int, witness: Witness, link: Place, affected: Affected) -> Draft:
@@ -225,7 +226,7 @@ def _publisher_place(net: BridgedNetwork, source: Requirement, topics: Mapping[s
     return next(need.place for need in needs if need.pattern == source.publication.pattern)
 
 
-def _of_entries(labels: Iterable[str], publishers: int, routes: Sequence[RouteSet] = ()) -> Affected:
+def _of_entries(labels: Iterable[str], publishers: int, routes: Sequence[RoutePart] = ()) -> Affected:
     return Affected(tuple(label for label in labels if label != UNNAMED), publishers, routes)
 
 
