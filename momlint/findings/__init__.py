@@ -26,7 +26,7 @@ from momlint.findings.repairs import Fix as Fix
 from momlint.findings.repairs import Repair as Repair
 from momlint.findings.repairs import RepairEdit as RepairEdit
 from momlint.findings.root_causes import LostProof, RootCause
-from momlint.findings.routes import RoutePart
+from momlint.findings.routes import RoutePart, TopicRoutes
 from momlint.findings.settings import Acknowledgement, Setting
 from momlint.findings.summary import Summary as Summary
 from momlint.findings.verdict import (
@@ -166,7 +166,7 @@ class Draft:
     kind: str = ""
     #: The key inside `place` that `label` means. It is ignored if the file does not have it.
     label_place: Place | None = field(default=None, hash=False, compare=False)
-    faults: Sequence[RoutePart] = field(default=(), hash=False, compare=False)
+    faults: Sequence[TopicRoutes] = field(default=(), hash=False, compare=False)
     #: The keys of the entries whose subscribers get this duplicate. An empty key stands for ``subscriptions``.
     duplicated: frozenset[str] = field(default=frozenset(), hash=False, compare=False)
 
@@ -259,7 +259,7 @@ class Finding:
     #: The commented lines of the entry with ``for_each`` that has made its location.
     entry_comments: tuple[tuple[str, Span], ...] = field(default=(), hash=False, compare=False, repr=False)
     #: The topics and routes that the finding stands for, besides the `affected` ones. A baseline records them.
-    faults: Sequence[RoutePart] = field(default=(), hash=False, compare=False, repr=False)
+    faults: Sequence[TopicRoutes] = field(default=(), hash=False, compare=False, repr=False)
     #: With ``--base``: why it is an error. Workers send none of the fields from here on, so they must be the last.
     lost_proof: LostProof | None = field(
         default=None, hash=False, compare=False, repr=False, metadata={"is_set_by_driver": True}

@@ -93,9 +93,20 @@ class DetailedRoutes(NamedTuple):
     subset: Subset | None = None
     scenario: str = ""
 
+    @property
+    def topic(self) -> str:
+        """Return the entry or subscription of the routes."""
+        return self.routes.topic
+
+    @property
+    def subscriber(self) -> str:
+        """Return the end of the routes."""
+        return self.routes.subscriber
+
     def among(self, publishers: int) -> DetailedRoutes:
         """Return the routes from some publishers."""
         return self._replace(routes=self.routes._replace(publishers=self.routes.publishers & publishers))
 
 
-RoutePart: TypeAlias = RouteSet | PackedRoutes | DetailedRoutes | LostTopics
+TopicRoutes: TypeAlias = RouteSet | DetailedRoutes
+RoutePart: TypeAlias = TopicRoutes | PackedRoutes | LostTopics

@@ -401,7 +401,7 @@ def of_routes(parts: Sequence[RoutePart]) -> ShownFaults:
     detailed_routes: dict[tuple[str, str], frozenset[str]] = {}
     for part in parts:
         if isinstance(part, DetailedRoutes):
-            key = masked(part.routes.topic), masked(part.routes.subscriber)
+            key = masked(part.topic), masked(part.subscriber)
             details[key].append(Detail(names_of(part.routes) or _ANYONE, part.subset, masked(part.scenario)))
     for key, given in details.items():
         first, *others = dict.fromkeys(detail.publishers for detail in given)

@@ -10,16 +10,19 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from dataclasses import replace
+from typing import TypeVar
 
 from momlint.analysers.ledger import FaultyRoutes
 from momlint.findings import Affected, Draft
 from momlint.findings.routes import DetailedRoutes, RoutePart
 
+_Part = TypeVar("_Part", bound=RoutePart)
+
 
 def in_scenario(draft: Draft, name: str) -> Draft:
     """Return a finding whose routes are faulty only in a named scenario."""
 
-    def limited(parts: Sequence[RoutePart]) -> list[RoutePart]:
+    def limited(parts: Sequence[_Part]) -> list[_Part | DetailedRoutes]:
         return [part._replace(scenario=name) if isinstance(part, DetailedRoutes) else part for part in parts]
 
     affected = draft.affected and replace(draft.affected, routes=limited(draft.affected.routes))
@@ -54,9 +57,9 @@ def _details_of(draft: Draft) -> Iterator[DetailedRoutes]:
 
 def _identity(code: str, detail: DetailedRoutes) -> Hashable:
     # The search makes one subset for each class. Hashing its filters for each route would be slow.
-    return code, detail.routes.topic, detail.routes.subscriber, id(detail.subset), detail.scenario
+    return code, detail.topic, detail.subscriber, id(detail.subset), detail.scenario
 
 
 def _likenesses(code: str, detail: DetailedRoutes) -> tuple[tuple[str, ...], ...]:
     """Return what a route may share with a finding, the most specific first."""
-    return (code, detail.routes.topic, detail.routes.subscriber), (code, detail.routes.topic), (code,)
+    return (code, detail.topic, detail.subscriber), (code, detail.topic), (code,)

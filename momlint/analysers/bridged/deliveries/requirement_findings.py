@@ -41,7 +41,7 @@ from momlint.base.errors import ReplayError
 from momlint.base.phrasing import counted, joined, phrase
 from momlint.base.spelling import WORD, is_slip
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
-from momlint.findings.routes import RoutePart, RouteSet
+from momlint.findings.routes import RouteSet, TopicRoutes
 from momlint.model.facts.inlets import Inlet
 from momlint.model.facts.stores import Location
 from momlint.model.topology.resolved_clients import ClientEnd
@@ -89,7 +89,7 @@ def _leak_drafts(verdict: DeliveryVerdict) -> Iterator[Draft]:
         first = trips[0]
         draft = findings.draft(first) if first.reader is None else _reader_draft(verdict, first, first.reader)
         routes = [*dict.fromkeys(trip.route for trip in trips), *without_example[first.requirement.topic.name]]
-        faults: list[RoutePart] = [verdict.leaked_routes(route, first.requirement.label) for route in routes]
+        faults: list[TopicRoutes] = [verdict.leaked_routes(route, first.requirement.label) for route in routes]
         faults += (trip.detail.among(verdict.leaked[trip.route]) for trip in trips if trip.detail is not None)
         return replace(draft, faults=faults)
 
@@ -389,7 +389,7 @@ def forbidden_takeover(net: BridgedNetwork, requirement: Requirement, failed: in
 
 
 def _latency_draft(
-    verdict: DeliveryVerdict, slow_routes: Counter[str], routes: Mapping[str, list[RoutePart]], trip: Trip
+    verdict: DeliveryVerdict, slow_routes: Counter[str], routes: Mapping[str, list[TopicRoutes]], trip: Trip
 ) -> Draft:
     net, topic = trip.net or verdict.net, trip.requirement.topic
     arcs = [net.arcs[step.arc] for step in trip.path]
@@ -429,7 +429,7 @@ def _causes_of_length(net: BridgedNetwork, trip: Trip) -> tuple[RelatedDraft, ..
     return tuple(related)
 
 
-def _hops_draft(verdict: DeliveryVerdict, routes: Mapping[str, list[RoutePart]], trip: Trip) -> Draft:
+def _hops_draft(verdict: DeliveryVerdict, routes: Mapping[str, list[TopicRoutes]], trip: Trip) -> Draft:
     net, topic = trip.net or verdict.net, trip.requirement.topic
     source, broker, text = net.names[trip.source], net.names[trip.broker], net.language.text(trip.topic)
     hops = sum(net.hops_of(net.arcs[step.arc]) for step in trip.path)

@@ -19,7 +19,7 @@ from momlint.analysers.bridged.search.arrivals import members_of
 from momlint.analysers.bridged.search.classes import Rewritten
 from momlint.analysers.bridged.search.following import Followed
 from momlint.analysers.bridged.search.states import Path
-from momlint.findings.routes import DetailedRoutes, RoutePart, RouteSet
+from momlint.findings.routes import DetailedRoutes, RouteSet, TopicRoutes
 from momlint.model.topology.resolved_clients import ClientEnd
 
 #: The number of examples of each kind. Beyond it, `DeliveryVerdict.lost` grows only for routes without an example.
@@ -105,15 +105,15 @@ def route_sets(net: BridgedNetwork, routes: Mapping[tuple[str, Subscriber], int]
 
 def routes_by_label(
     verdict: DeliveryVerdict, code: str, routes: Mapping[tuple[str, Subscriber], int], examples: Iterable[Trip]
-) -> dict[str, list[RoutePart]]:
+) -> dict[str, list[TopicRoutes]]:
     """Describe the routes that violate a rule, by label. `examples` has a trip for each requirement of the routes."""
     labels = {trip.requirement.topic.name: trip.requirement.label for trip in examples}
-    described: dict[str, list[RoutePart]] = defaultdict(list)
+    described: dict[str, list[TopicRoutes]] = defaultdict(list)
     for route in route_sets(verdict.net, routes):
         label = labels.get(route.topic, route.topic)
         described[label].append(route._replace(topic=label))
     for detail in verdict.details_of(code, routes):
-        described[detail.routes.topic].append(detail)
+        described[detail.topic].append(detail)
     return described
 
 
