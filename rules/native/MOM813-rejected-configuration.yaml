@@ -35,6 +35,7 @@ reported_by:
   - readers/products/nats/jetstream/refused_commands.py
   - readers/products/nats/reader.py
   - readers/products/rabbitmq/nodes/setting_checks.py
+  - readers/products/rabbitmq/objects/release_limits.py
   - readers/products/rabbitmq/objects/required_keys.py
   - readers/products/rabbitmq/objects/settings.py
   - readers/products/rabbitmq/reading/definitions.py

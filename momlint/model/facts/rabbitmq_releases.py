@@ -53,6 +53,11 @@ def release_needed(key: str, version: Version) -> str | None:
     return None if since is None or version.at_least(*since) else ".".join(map(str, since))
 
 
+def pattern_bytes(pattern: str) -> int:
+    """Return the size of a regular expression, as `PATTERN_BYTES` counts it."""
+    return len(pattern.encode(errors="replace"))
+
+
 def hash_wildcards(key: str) -> int:
     """Count the words ``#`` in a binding key."""
     return key.split(".").count("#")

@@ -12,7 +12,7 @@ from momlint.analysers.bridged.plan.logins import OPERATOR, Login, application_l
 from momlint.analysers.bridged.plan.rabbitmq.definitions import Plan
 from momlint.analysers.bridged.plan.rabbitmq.links import PlannedLink, planned_links
 from momlint.analysers.bridged.plan.rabbitmq.objects import Definitions, Uris, free_name
-from momlint.analysers.bridged.plan.rabbitmq.permissions import permissions_of
+from momlint.analysers.bridged.plan.rabbitmq.permissions import permissions_of, reserved_endings
 from momlint.analysers.bridged.plan.rabbitmq.refusals import design_refusals, link_refusals, plan_refusals
 from momlint.analysers.bridged.plan.servers import Server, all_servers, servers_of
 from momlint.base.phrasing import counted, listed
@@ -129,6 +129,9 @@ def _notes(design: Design, plan: Plan, links: Sequence[PlannedLink]) -> Iterator
         yield "Each subscribed topic has a queue, which fills until a consumer reads it."
     if standbys := sorted({brokers[queue.broker].id for queue in plan.queues.of_subscribers if queue.is_standby}):
         yield f"The queues for a takeover at {listed(standbys)} have no consumer until then, so give them a limit."
+    for broker, definitions in zip(brokers, plan.brokers, strict=True):
+        if not broker.external and (endings := sorted(reserved_endings(definitions))):
+            yield f"At `{broker.id}`, applications cannot use a name that ends like those of links: {listed(endings)}."
     for planned in links:
         link, owner = planned.link.shown_id, brokers[planned.owner]
         if owner.external:

@@ -18,6 +18,7 @@ Each broker gets the topic exchange ``sales``, and these objects:
 - `queues` finds the subscribers' queues, and the replicas of all queues.
 - `settings` lists what the user must set, from those records. `check` needs nothing else.
 - `definitions` names and declares the objects of each broker, and `permissions` says what each login may do with them.
+  `name_patterns` writes a permission's names as a short regular expression.
 - `record` looks up what earlier runs have planned, so that each queue keeps its name.
 - `waiting` finds the queues in which the messages of each ``durable`` route can wait.
 - `refusals` finds what no file can hold.

@@ -12,6 +12,7 @@ from momlint.analysers.bridged.plan.logins import Login, link_login
 from momlint.analysers.bridged.plan.rabbitmq.feeds import UNCHANGED, Feed, Selection
 from momlint.analysers.bridged.plan.rabbitmq.links import PlannedLink
 from momlint.analysers.bridged.plan.rabbitmq.objects import (
+    ERLANG_PATTERN_BYTES,
     Binding,
     Definitions,
     Exchange,
@@ -27,10 +28,12 @@ from momlint.analysers.bridged.plan.rabbitmq.objects import (
 from momlint.analysers.bridged.plan.rabbitmq.queues import Queues, SubscriberQueue
 from momlint.analysers.bridged.plan.rabbitmq.record import earlier_brokers
 from momlint.analysers.bridged.plan.rabbitmq.waiting import Passage
-from momlint.analysers.bridged.plan.servers import servers_of
-from momlint.base.versions import parse_version
+from momlint.analysers.bridged.plan.servers import Server, servers_of
+from momlint.base.versions import Version, parse_version
 from momlint.findings import Place
 from momlint.model.facts import rabbitmq_settings as facts
+from momlint.model.facts.images import RABBITMQ
+from momlint.model.facts.rabbitmq_releases import PATTERN_BYTES
 from momlint.model.network.topics import EVERYTHING, Words
 from momlint.model.topology.exchanges import DEFAULT_EXCHANGE, Exchanges
 
@@ -49,7 +52,7 @@ class Plan:
         self._exchanges = exchanges
         self._reserved_exchanges, self._reserved_queues = {*exchanges.named}, {*exchanges.queues}
         self.queues = Queues(design)
-        self.brokers = [Definitions(cluster_name(design, broker)) for broker in range(len(design.topology.brokers))]
+        self.brokers = [_no_objects(design, broker) for broker in range(len(design.topology.brokers))]
         self.passages: list[Passage] = []
         earlier = earlier_brokers(design.earlier)
         self._earlier = [earlier[definitions.name] for definitions in self.brokers]
@@ -392,6 +395,16 @@ class Plan:
                 definitions.upstream_sets[f"{exchange}-upstreams"] = upstreams
                 definition = {"federation-upstream-set": f"{exchange}-upstreams"}
             definitions.policies[f"federate-{exchange}"] = Policy("exchanges", exchange, definition)
+
+
+def _no_objects(design: Design, broker: int) -> Definitions:
+    limits = (PATTERN_BYTES.of(release_of(server)) or ERLANG_PATTERN_BYTES for server in servers_of(design, broker))
+    return Definitions(cluster_name(design, broker), longest_permission=min(limits))
+
+
+def release_of(server: Server) -> Version:
+    """Return the release of a node's image."""
+    return parse_version(server.version or RABBITMQ.release, "")
 
 
 def cluster_name(design: Design, broker: int) -> str:

@@ -11,6 +11,8 @@ from typing import Final, Literal, NamedTuple
 from momlint.analysers.bridged.plan.logins import Login
 from momlint.findings import Place
 
+#: Erlang compiles a regular expression to at most 64 kB, and a character may take three bytes of them.
+ERLANG_PATTERN_BYTES: Final = 20_000
 _REGEX_SIGNS: Final = re.compile(r"[\\^$.|?*+()\[\]{}]")
 
 
@@ -108,6 +110,8 @@ class Definitions:
     """The objects of one broker's virtual host, by name. `name` is its ``cluster_name``."""
 
     name: str
+    #: The most bytes that all its nodes allow in a permission.
+    longest_permission: int = ERLANG_PATTERN_BYTES
     plugins: set[str] = field(default_factory=set)
     #: The links of other brokers that log in here.
     link_rights: dict[Login, LinkRights] = field(default_factory=dict)

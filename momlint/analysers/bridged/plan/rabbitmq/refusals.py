@@ -10,12 +10,15 @@ from typing import Final
 
 from momlint.analysers.bridged.plan.design import Design, Refusal
 from momlint.analysers.bridged.plan.foreign_keys import ASSUME_LINK, broker_refusals, foreign_keys
-from momlint.analysers.bridged.plan.rabbitmq.definitions import Plan, reads_exchanges
+from momlint.analysers.bridged.plan.rabbitmq.definitions import Plan, reads_exchanges, release_of
 from momlint.analysers.bridged.plan.rabbitmq.links import PlannedLink
-from momlint.analysers.bridged.plan.rabbitmq.objects import Definitions
+from momlint.analysers.bridged.plan.rabbitmq.objects import Binding, Definitions
 from momlint.analysers.bridged.plan.rabbitmq.permissions import link_objects, permissions_of
 from momlint.analysers.bridged.plan.servers import Server, is_host_name, servers_of
+from momlint.base.versions import parse_version
 from momlint.findings import Place
+from momlint.model.facts import rabbitmq_releases as releases
+from momlint.model.facts.images import RABBITMQ
 from momlint.model.network.topics import may_meet, quoted
 from momlint.model.topology.design import filters_of
 from momlint.model.topology.exchanges import DEFAULT_EXCHANGE, Address, address_of, renamed
@@ -26,8 +29,6 @@ _OLDEST_CLUSTER: Final = (4, 1)
 _RELEASE: Final = re.compile(r"v?([0-9]+)(?:\.([0-9]+))?(?:\.[0-9]+)?")
 #: The most bytes that AMQP allows in a name or a routing key.
 _LONGEST_NAME: Final = 255
-#: Erlang compiles a regular expression to at most 64 kB, and a character may take three bytes of them.
-_LONGEST_PERMISSION: Final = 20_000
 #: Programs that fill in a template replace this text, so momlint does not read it as a name.
 _TEMPLATE_MARK: Final = re.compile(r"\$[{(A-Za-z_]|\{[{%]|<%|%[{(]")
 
@@ -249,37 +250,99 @@ def _is_at_least(version: str, oldest: tuple[int, int]) -> bool:
 
 
 def plan_refusals(design: Design, plan: Plan) -> Iterator[Refusal]:
-    """Yield a refusal for each name that is too long, and for each cluster with the name of another broker."""
+    """Yield a refusal for each object that a node would refuse, and for each cluster with another broker's name."""
     owners: dict[str, int] = {}
     for number, definitions in enumerate(plan.brokers):
+        servers = servers_of(design, number)
         if owners.setdefault(definitions.name.lower(), number) != number:
             reason = f"two brokers would have the name `{definitions.name}`"
-            yield Refusal(servers_of(design, number)[0].place.key, reason, "rename one of them")
-        if not design.topology.brokers[number].external:
-            yield from _permission_refusals(definitions, design.topology.brokers[number].place.key)
-        names = [(name, declared.place) for name, declared in definitions.queues.items()]
-        names += ((name, declared.place) for name, declared in definitions.exchanges.items())
-        for binding in definitions.bindings:
-            destinations = definitions.queues if binding.destination_type == "queue" else definitions.exchanges
-            names.append((binding.routing_key, destinations[binding.destination].place))
-        # A federation link also declares an exchange, whose name has two more characters than that of its queue.
-        names += ((f"{name} A", queue.place) for name, queue in definitions.federation_queues.items())
-        for name, place in names:
-            if len(name.encode(errors="replace")) > _LONGEST_NAME:
-                reason = f"a name or a key would be longer than {_LONGEST_NAME} bytes"
-                yield Refusal(place, reason, "shorten the topic")
-            elif len(name) != len(name.strip()) or _TEMPLATE_MARK.search(name):
-                yield Refusal(place, f"`{name}` has a space at its end, or looks like a variable", "rename it")
+            yield Refusal(servers[0].place.key, reason, "rename one of them")
+        of_names = [*_object_name_refusals(definitions)]
+        yield from of_names
+        if not (of_names or design.topology.brokers[number].external):
+            yield from _shared_name_refusals(definitions)
+            yield from _long_permission_refusals(definitions, servers)
+            yield from _binding_key_refusals(design, plan, number)
+            yield from _parameter_refusals(definitions, servers)
 
 
-def _permission_refusals(definitions: Definitions, place: Place) -> Iterator[Refusal]:
+def _binding_keys(definitions: Definitions) -> Iterator[tuple[Binding, Place]]:
+    """Yield each binding, with the entry that needs its destination."""
+    for binding in definitions.bindings:
+        destinations = definitions.queues if binding.destination_type == "queue" else definitions.exchanges
+        yield binding, destinations[binding.destination].place
+
+
+def _object_name_refusals(definitions: Definitions) -> Iterator[Refusal]:
+    names = [(name, declared.place) for name, declared in definitions.queues.items()]
+    names += ((name, declared.place) for name, declared in definitions.exchanges.items())
+    names += ((binding.routing_key, place) for binding, place in _binding_keys(definitions))
+    # A federation link also declares an exchange, whose name has two more characters than that of its queue.
+    names += ((f"{name} A", queue.place) for name, queue in definitions.federation_queues.items())
+    for name, place in names:
+        if len(name.encode(errors="replace")) > _LONGEST_NAME:
+            reason = f"a name or a key would be longer than {_LONGEST_NAME} bytes"
+            yield Refusal(place, reason, "shorten the topic")
+        elif len(name) != len(name.strip()) or _TEMPLATE_MARK.search(name):
+            yield Refusal(place, f"`{name}` has a space at its end, or looks like a variable", "rename it")
+
+
+def _shared_name_refusals(definitions: Definitions) -> Iterator[Refusal]:
     """Yield a refusal if no permission can separate the objects of links from those of applications."""
     for name in sorted(link_objects(definitions) & definitions.exchanges.keys() & definitions.queues.keys()):
         exchange, queue = definitions.exchanges[name], definitions.queues[name]
         if exchange.is_internal != (name in definitions.shovel_queues):
             reason = f"a link also needs the name `{name}`, and a permission cannot tell a queue from an exchange"
             yield Refusal(queue.place if exchange.is_internal else exchange.place, reason, "rename the topic")
+
+
+def _long_permission_refusals(definitions: Definitions, servers: Sequence[Server]) -> Iterator[Refusal]:
+    """Yield a refusal if a permission is too long. It is at a ``version`` if the default image would accept it."""
     patterns = (pattern for permissions in permissions_of(definitions).values() for pattern in permissions)
-    if any(len(pattern.encode(errors="replace")) > _LONGEST_PERMISSION for pattern in patterns):
-        reason = f"`{definitions.name}` has more exchanges and queues than one permission can list"
-        yield Refusal(place, reason, "let one entry with a wildcard stand for several topics")
+    size, most = max(map(releases.pattern_bytes, patterns)), definitions.longest_permission
+    if size <= most:
+        return
+    reason = f"`{definitions.name}` needs a permission of {size:,} bytes for its exchanges and queues"
+    reason += f", and its release of RabbitMQ allows {most:,}"
+    if releases.PATTERN_BYTES.refuses(size, parse_version(RABBITMQ.release, "")):
+        advice = "give several topics the same first word, and let one entry with a wildcard stand for them"
+        yield Refusal(servers[0].place.key, reason, advice)
+        return
+    for server in servers:
+        if releases.PATTERN_BYTES.refuses(size, release_of(server)):
+            yield Refusal(server.place.below("version"), reason, f"remove `version`, which gives {RABBITMQ.release}")
+
+
+def _binding_key_refusals(design: Design, plan: Plan, broker: int) -> Iterator[Refusal]:
+    """Yield a refusal for each key with too many ``#``. Federation also binds an exchange's keys at its upstreams."""
+    keys = [(broker, binding.routing_key, place) for binding, place in _binding_keys(plan.brokers[broker])]
+    for planned, feed, queue in plan.passages:
+        if planned.owner != broker:
+            continue
+        if not planned.is_shovel:
+            federated = {feed.destination.exchange or selection.exchange for selection in feed.selections}
+            bound = [binding.routing_key for binding in plan.brokers[broker].bindings if binding.source in federated]
+            keys += ((source, key, planned.link.place) for source in planned.sources for key in bound)
+        elif queue is None:
+            bound = [".".join(key) for selection in feed.selections for key in selection.keys]
+            keys += ((planned.sources[0], key, planned.link.place) for key in bound)
+    for holder, key, place in keys:
+        if count := releases.hash_wildcards(key):
+            written = (server for server in servers_of(design, holder) if not server.is_external)
+            if any(releases.HASH_WILDCARDS.refuses(count, release_of(server)) for server in written):
+                reason = f"RabbitMQ refuses the binding key `{key}`, which has {count} `#`"
+                yield Refusal(place, reason, "write several filters with fewer `#`, or `*` for one word")
+                return
+
+
+def _parameter_refusals(definitions: Definitions, servers: Sequence[Server]) -> Iterator[Refusal]:
+    """Yield a refusal for each node whose release would refuse a shovel or an upstream."""
+    for parameter, server in product((*definitions.shovels.values(), *definitions.upstreams.values()), servers):
+        release, hops = release_of(server), parameter.value.get("max-hops")
+        for key in parameter.value:
+            if needed := releases.release_needed(key, release):
+                reason = f"the link `{parameter.link}` needs the key `{key}`, which RabbitMQ has from {needed}"
+                yield Refusal(server.place.below("version"), reason, "raise or remove `version`")
+        if isinstance(hops, int) and releases.MAX_HOPS.refuses(hops, release):
+            reason = f"the link `{parameter.link}` has more than the {releases.MAX_HOPS.of(release):,} hops of RabbitMQ"
+            yield Refusal(server.place.key, reason, "lower its `max_hops`")

@@ -38,6 +38,7 @@ from momlint.readers.products.rabbitmq.objects.refused_arguments import (
     check_operator_policy,
     check_queue_arguments,
 )
+from momlint.readers.products.rabbitmq.objects.release_limits import check_release_limits
 from momlint.readers.products.rabbitmq.objects.required_keys import check_required_keys, names_vhosts
 from momlint.readers.products.rabbitmq.objects.settings import SettingChecks, refuse
 from momlint.readers.products.rabbitmq.objects.store import DefinitionStore
@@ -146,6 +147,7 @@ class _Definitions:
                     definitions.vhosts[name] = Vhost(name, entry.at)
                 read(definitions.vhosts[name], entry)
         definitions.users = read_users(store)
+        check_release_limits(store, definitions)
         if store.imports and not definitions.vhosts:
             root, name = store.imports[0]
             definitions.vhosts[name] = Vhost(name, root.at)

@@ -22,13 +22,18 @@ from momlint.source.template_variables import unknown_names
 _SLOW: Final = re.compile(r"[*+}?|][^()]*\)\s*[*+{]|\)\)+[*+{]|\\[1-9]|\(\?(?![:i=!])")
 _OPEN: Final = re.compile(r"(?<!\\)[*+{]")
 #: Matches an innermost group, such as ``(?:a|b)``. Group 1 holds the optional marker ``?:``, and group 2 holds ``a|b``.
-_GROUP: Final = re.compile(r"(?<!\\)\((\?(?:i?:|[i=!]))?((?:[^()\\]|\\.)*+)\)\??")
+_GROUP: Final = re.compile(r"(?<!\\)\((\?(?:i?:|[i=!]|P<\w+>))?((?:[^()\\]|\\.)*+)\)\??")
 #: Matches a character, class or escape with its repetition, such as ``[a-z]+`` or ``x{2,4}``. The groups hold the atom,
 #: the operator ``*``, ``+`` or ``?``, and the minimum count in braces.
 _ATOM: Final = re.compile(r"(\[\^?\]?(?:[^\]\\]|\\.)*+\]|\\.|.)(?:([*+?])|\{([0-9]{1,2})[0-9,]*\})?[?+]?")
 _CHARACTERS: Final = f"x1{string.ascii_letters}{string.digits}._-/:{string.punctuation} "
-#: An escaped sign, or a class that lists letters and digits.
-_ONE_CHARACTER: Final = re.compile(r"\\\W|\[[A-Za-z0-9]+\]")
+#: What can match in only one way: an escaped sign, a class that lists letters and digits, or a named group's text.
+_FIXED_TEXT: Final = re.compile(r"\\\W|\[[A-Za-z0-9]+\]|\(\?P=\w+\)")
+#: The start of a plain, negative, named or conditional group, the end of a group, or another operator.
+_LIST_OPERATOR: Final = re.compile(r"\((?:\?[:!]|\?P<\w+>|\?\(\w+\))?|\)\??|\.\*|[|*+?{[\\]")
+_CONDITION: Final = re.compile(r"(?<!\\)\(\?\(\w+\)")
+_LONGEST_NAME: Final = 255
+_MOST_WAYS: Final = 100_000
 _LONGEST_LIST: Final = 65_536
 _MAX_EXAMPLES: Final = 8
 _MAX_ALTERNATIVES: Final = 200
@@ -63,14 +68,32 @@ def safe_pattern(text: str) -> re.Pattern[str] | None:
 
 
 def _is_list_of_names(text: str) -> bool:
-    """Return whether a pattern repeats nothing and has at most two groups, so that its length does not matter."""
-    operators = _ONE_CHARACTER.sub("", text).replace("(?!", "(").replace("(?:", "(")
-    return len(text) <= _LONGEST_LIST and operators.count("(") <= 2 and not re.search(r"[*+?{[\\]", operators)
+    """Return whether a pattern has so few ways to match that its length does not matter."""
+    if len(text) > _LONGEST_LIST:
+        return False
+    # For each open group: the ways through its finished alternatives, and through the present one.
+    groups = [[0, 1]]
+    for operator in _LIST_OPERATOR.findall(_FIXED_TEXT.sub("x", text)):
+        if operator.startswith("("):
+            groups.append([0, 1])
+        elif operator == "|":
+            groups[-1] = [sum(groups[-1]), 1]
+        elif operator == ".*":
+            groups[-1][1] *= _LONGEST_NAME + 1
+        elif operator.startswith(")") and len(groups) > 1:
+            ways = sum(groups.pop()) + operator.count("?")
+            groups[-1][1] *= ways
+        else:
+            return False
+        if sum(groups[-1]) > _MOST_WAYS:
+            return False
+    return True
 
 
 def example_names(pattern: re.Pattern[str]) -> list[str]:
     r"""Return a matching name for each of the first few alternatives: ``^(a|b)\.`` gives ``a.x`` and ``b.x``."""
-    texts = [f"({pattern.pattern})"]
+    # Both branches of a condition are tried. The pattern then rejects the wrong one.
+    texts = [f"({_CONDITION.sub('(', pattern.pattern)})"]
     while any(map(_GROUP.search, texts)):
         texts = [shorter for text in texts for shorter in _without_group(text)][:_MAX_EXAMPLES]
     names = []
@@ -130,7 +153,11 @@ def _without_group(text: str) -> list[str]:
     if group is None:
         return [text]
     choices = [""] if group[1] in ("?!", "?i") else group[2].split("|")
-    return [text[: group.start()] + alternative + text[group.end() :] for alternative in choices]
+    before, after = text[: group.start()], text[group.end() :]
+    if (group[1] or "").startswith("?P"):
+        reference = f"(?P={group[1][3:-1]})"
+        return [before + alternative + after.replace(reference, alternative) for alternative in choices]
+    return [before + alternative + after for alternative in choices]
 
 
 def _example_text(match: re.Match[str]) -> str:
