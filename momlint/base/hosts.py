@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from functools import lru_cache
 
 #: Host names of the local machine.
 LOOPBACK = frozenset(("localhost", "127.0.0.1", "::1", "0.0.0.0", "::"))
@@ -23,6 +24,18 @@ NODE_PORTS = range(30_000, 32_768)
 ASSIGNED_PORT = -1
 #: Ends the name under which a Service is exported to other Kubernetes clusters.
 MULTI_CLUSTER = ".svc.clusterset.local"
+#: The ends of the host names that work only in a local network.
+_LOCAL_DOMAINS = (".local", ".lan", ".internal", ".home.arpa", ".localdomain")
+#: The IP addresses that the Internet does not route: private, shared (as in a VPN), link-local and unique local ones.
+_PRIVATE_NETWORKS = (
+    "10.0.0.0/8",
+    "172.16.0.0/12",
+    "192.168.0.0/16",
+    "100.64.0.0/10",
+    "169.254.0.0/16",
+    "fc00::/7",
+    "fe80::/10",
+)
 #: The name of a Service or of one of its pods, and the namespace.
 _QUALIFIED = re.compile(r"(.+)\.([^.]+)\.svc(?:\.cluster(?:set)?\.local)?|([^.]+)\.([^.]+)")
 
@@ -39,8 +52,40 @@ def is_short(host: str) -> bool:
 
 def is_private(host: str) -> bool:
     """Return whether `host` is an IP address, or a name that works only in a local network."""
-    is_local = "." not in host or host.endswith((".local", ".lan", ".internal", ".home.arpa", ".localdomain"))
+    is_local = "." not in host or host.endswith(_LOCAL_DOMAINS)
     return is_local or host.replace(".", "").isdigit()
+
+
+def is_ip_address(host: str) -> bool:
+    """Return whether `host` has the form of an IPv4 or IPv6 address."""
+    return ":" in host or host.replace(".", "").isdigit()
+
+
+@lru_cache(maxsize=256)  # The brokers of a fleet dial the same few hubs.
+def local_network_of(host: str) -> str | None:
+    """Return the subnet of a private IP address, or the domain of a local name. A single label has an empty domain.
+
+    Return None for a public host, and for one that names the machine itself or a Kubernetes Service.
+    """
+    if not host or is_loopback(host) or host in DOCKER_HOST or ".svc." in host:
+        return None
+    if not is_ip_address(host):
+        return host.partition(".")[2] if is_private(host) else None
+    from ipaddress import ip_address, ip_network
+
+    try:
+        address = ip_address(host)
+    except ValueError:
+        return None
+    if not any(address in ip_network(network) for network in _PRIVATE_NETWORKS):
+        return None
+    return str(ip_network((address.packed, 24 if address.version == 4 else 64), strict=False))
+
+
+def is_public(host: str) -> bool:
+    """Return whether `host` means the same machine in every network."""
+    is_special = is_loopback(host) or host in DOCKER_HOST or host.endswith(".svc") or ".svc." in host
+    return not is_special and local_network_of(host) is None
 
 
 def server_name(server: str) -> str:

@@ -13,6 +13,8 @@ _ALTERNATIVES = (
 )
 #: The words that mark a file or folder as one variant of a configuration, as in ``broker-prod.conf``.
 VARIANT_WORDS: Final = frozenset(f"{_ENVIRONMENTS} {_ALTERNATIVES}".split())
+#: The words that mark a folder as a copy that no longer runs.
+ARCHIVE_WORDS: Final = frozenset(("old", "orig", "bak", "backup", "backups", "archive", "archived", "copy", "trash"))
 
 
 def reserve(name: str, taken: set[str], separator: str = " #") -> str:

@@ -54,7 +54,8 @@ class ConfiguredPasses(DeploymentPasses):
             incomplete.account_for_conditions,
             incomplete.account_for_guess,
             incomplete.account_for_optional_fragments,
-            # This one needs the findings of the last check, at their own locations.
+            # These need the findings of the last check, at their own locations.
+            _account_for_unmatched_addresses,
             _doubt_guessed_faults,
             # No later pass replaces the result, so these counts and records stay.
             counts.count_scenarios_once,
@@ -124,6 +125,16 @@ def _add_external_copies(
     from momlint.deployments.external_copies import add_external_copies
 
     return add_external_copies(result, opened, options, services)
+
+
+def _account_for_unmatched_addresses(
+    result: FileResult, opened: OpenedDeployment, options: Options, services: FleetServices
+) -> FileResult:
+    if sum(len(part.network.brokers) for part in opened.joined.values()) < 2:
+        return result
+    from momlint.deployments.unmatched_addresses import account_for_unmatched_addresses
+
+    return account_for_unmatched_addresses(result, opened, options)
 
 
 def _doubt_guessed_faults(

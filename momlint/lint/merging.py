@@ -41,7 +41,8 @@ from momlint.lint.supplements import with_supplements_reduced
 from momlint.lint.verdict import as_reported, combine, decide
 from momlint.model.read_names import Understanding
 
-_IP_ADDRESS: Final = r"(?:\S+://)?(?:\d+(?:\.\d+){3}|\[[\da-fA-F:]+\])(?:[:/]|$)"
+#: An external broker that no topology file names is called after its address, which has a scheme, a port or a domain.
+_ADDRESS: Final = r"[^/]*[:.]"
 
 
 @remembering_secrets()
@@ -243,8 +244,8 @@ def _included_files(result: FileResult) -> set[str]:
 
 
 def _assumed_for_run(proof: Proof, summary: Summary) -> tuple[Assumption, ...]:
-    """Return what the totals of a run assume. A config file rarely states its own IP address, which a peer may use."""
+    """Return what the totals of a run assume. A config file rarely states its own address, which a peer may use."""
     has_peers = summary.brokers - len(proof.external) > 1
-    if has_peers and any(re.match(_IP_ADDRESS, name) for name in proof.external):
+    if has_peers and any(re.match(_ADDRESS, name) for name in proof.external):
         return (Assumption("external-addresses"),)
     return ()

@@ -171,7 +171,7 @@ _OF_LINKS: Final = {
         "Its broker leaves it at the standby",
     ),
     "external-addresses": Wording(
-        "No external IP address in the files belongs to one of the checked brokers",
+        "No external address in the files belongs to one of the checked brokers",
         "If one does, name it under `hosts` in a topology file",
     ),
     "one-kubernetes-cluster": Wording(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Final
@@ -11,6 +12,8 @@ from momlint.base.phrasing import counted, joined, listed
 from momlint.findings import Proof, Report
 from momlint.findings.guarantees import TopologySize
 
+#: A loopback address is no external broker, although a tunnel may lead from it to one.
+_LOCAL_PORT: Final = re.compile(r"(?:\S+://)?(?:localhost|127\.[\d.]+|\[::1\]):")
 #: The short verdict only counts more external resources than these.
 _RESOURCES_NAMED: Final = 3
 #: The title of each ``routing.product``, and its word for one process.
@@ -97,8 +100,11 @@ def _of_deployments(proof: Proof, brokers: int, links: int, deployments: int, *,
 
 def _external(proof: Proof, *, verbose: bool) -> Iterator[str]:
     """Count and list the external brokers, and then the other external nodes."""
-    if names := sorted(set(proof.external)):
+    ports = {*filter(_LOCAL_PORT.match, proof.external)}
+    if names := sorted(set(proof.external) - ports):
         yield f"{counted(len(names), 'external broker')} ({listed(names, plain=True)})"
+    if ports:
+        yield f"{counted(len(ports), 'unchecked local port')} ({listed(sorted(ports), plain=True)})"
     if names := sorted({name for _, name in proof.external_resources}):
         noun = common_noun(noun for noun, _ in proof.external_resources)
         count = counted(len(names), f"external {noun.singular}", f"external {noun.plural}")

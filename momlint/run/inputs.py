@@ -237,7 +237,7 @@ def _suffixes_for(data: bytes) -> tuple[str, ...]:
 
 
 def _hidden_folders(files: list[str]) -> list[str]:
-    """Return the hidden folders that contain `files`. A search of the current folder would skip them."""
+    """Return the hidden folders that contain `files`. A search of the current folder may skip them."""
     folders = set()
     for file in files:
         parent = relative_path(file)

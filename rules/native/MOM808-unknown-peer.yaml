@@ -165,8 +165,10 @@ kinds:
     severity: error
     why: >-
       The broker has no listener on the port, nothing forwards the port, or its listener serves another protocol.
+      Beside brokers that listen on loopback, a link to a loopback port that none of them opens is a warning.
     remedy: >-
-      Use the port of a listener for this protocol, or add such a listener.
+      Use the port of a listener for this protocol, or add such a listener. If a tunnel opens the port, add the address
+      to a broker's `hosts` in a topology file.
     file: compose.yaml
     bad: |
       services:

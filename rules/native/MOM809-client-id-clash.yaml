@@ -17,7 +17,8 @@ verdict:
 why: >-
   An MQTT broker allows one connection per client id. The second connection disconnects the first, which reconnects and
   disconnects the second. Neither bridge stays up. This rule also warns about an application whose replicas share a
-  client id, and about Strimzi MirrorMaker resources that share a Kafka Connect group id.
+  client id, and about Strimzi MirrorMaker resources that share a Kafka Connect group id. It also warns about sibling
+  sites that use one client id and login at one public host.
   Client ids that come from the host name clash only if the brokers share a host.
 remedy: >-
   Give each connection a unique client id.

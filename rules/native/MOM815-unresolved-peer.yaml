@@ -19,7 +19,8 @@ why: >-
   resembles one, leads to a proxy, or matches a file that Git ignores, momlint treats the peer as external and the
   deployment is incomplete. A name that resembles one broker is reported only if that link could close a cycle, add a
   second path or change a declared delivery. The finding is a warning if the address is ambiguous, or if linking the two
-  brokers would reveal an error or warning. Otherwise it is a note.
+  brokers would reveal an error or warning. Otherwise it is a note. A private address that matches no broker gets a
+  warning if it may be a broker of the deployment, and that link would close a loop or break a `never`.
 remedy: >-
   Correct the address if it is wrong. Otherwise list the brokers in a topology file, and add the address to the `hosts`
   of the broker that it reaches. For a broker that you do not run, add an entry with `external: true` and `hosts`.

@@ -12,7 +12,7 @@ A client in ``never`` has no link. That requirement concerns what the client may
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -21,10 +21,11 @@ from momlint.model.facts.client_options import ClientOption
 from momlint.model.facts.clients import ClientGrant, ClientProtocol, Direction, Filters, NameKind
 from momlint.model.facts.inlets import Inlet
 from momlint.model.facts.stores import Location
+from momlint.model.network.addresses import Address
 from momlint.model.network.broker import Broker
 from momlint.model.network.hop_facts import Connection
 from momlint.model.network.locations import At
-from momlint.model.network.peers import PeerKey, Resolution
+from momlint.model.network.peers import PeerKey, Peers, Resolution
 from momlint.model.network.rights import Login
 
 #: No service has this in its name.
@@ -109,6 +110,14 @@ def link_sessions(broker: Broker) -> list[LinkSession]:
     """Return the sessions of a broker's routes. Only a broker whose nodes run elsewhere has any."""
     hook = broker.family.sessions
     return [*load(hook)(broker)] if hook and broker.shares_nodes else []
+
+
+def unmatched_servers(mirror: Broker, peers: Peers) -> Iterator[Address]:
+    """Yield the bootstrap servers of a mirror, except those of a cluster that one of its addresses may reach."""
+    for own in link_sessions(mirror):
+        addresses = [connection.address for connection in own.session.connections if connection.address]
+        if all(peers.resolution(mirror, address).kind == "external" for address in addresses):
+            yield from addresses
 
 
 def as_client(broker: Broker) -> Broker:

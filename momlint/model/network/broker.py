@@ -47,6 +47,11 @@ class Settings:
         """Return whether the broker's files declare a queue or an exchange of their own."""
         return False
 
+    @property
+    def prefixes_topics(self) -> bool:
+        """Return whether a listener puts a prefix in front of the topics of its connections."""
+        return False
+
 
 S = TypeVar("S", bound=Settings)
 

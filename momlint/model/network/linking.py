@@ -33,13 +33,21 @@ from momlint.model.network.queues import QueueNetwork
 from momlint.model.network.required_queues import declared_queues, inlets_of, queue_requests
 from momlint.source.gaps import gap
 
+
+class AssumedPeers(NamedTuple):
+    """The hypothesis that some unmatched addresses lead to these brokers."""
+
+    resolutions: Mapping[PeerKey, Resolution]
+
+
 #: A hypothesis about incomplete input: unknown filters pass everything, unevaluated access control blocks all that it
 #: can, similar names are the same broker, or external brokers have subscribers like the checked ones.
 #: ``worst-case`` combines those that add messages. ``conditions`` links as usual, and also reports the gaps that may
 #: only block routes.
-Assumption: TypeAlias = Literal[
-    "open-filters", "blocked-links", "similar-names", "external-subscribers", "worst-case", "conditions"
-]
+Assumption: TypeAlias = (
+    Literal["open-filters", "blocked-links", "similar-names", "external-subscribers", "worst-case", "conditions"]
+    | AssumedPeers
+)
 #: The hypotheses for which the brokers must be read with wide filters.
 WIDENING: Final = ("open-filters", "worst-case")
 
@@ -63,6 +71,8 @@ def link(
     by_id = {broker.id: broker for broker in brokers}
     if assumption in ("similar-names", "worst-case"):
         resolutions = {key: _found_if_similar(resolution, by_id) for key, resolution in resolutions.items()}
+    elif isinstance(assumption, AssumedPeers):
+        resolutions = {**resolutions, **assumption.resolutions}
     syntax = manifest.syntax or _syntax(brokers)
     peers = Peers(by_id, resolutions, names, manifest, syntax)
     network = _link(peers, {}, assumption)

@@ -66,6 +66,10 @@ class Resolution(NamedTuple):
     doubt: str = ""
     #: Set if the address leads to a coordinator that does not keep its data.
     volatile_coordinator: Coordinator | None = None
+    #: Whether it is a loopback port that no broker opens, beside brokers that listen on loopback.
+    is_dead_port: bool = False
+    #: The client ids that a sibling site uses at this public host too, each with the file of that site.
+    shared_ids: tuple[tuple[str, str], ...] = ()
 
 
 EXTERNAL = Resolution("external")

@@ -20,7 +20,8 @@ from momlint.model.network.applications import link_sessions
 from momlint.model.network.broker import Broker
 from momlint.model.network.network import Network
 from momlint.model.network.peers import Peers
-from momlint.readers.checks.address_problems import address_fault, manifest_advice
+from momlint.readers.checks.address_problems import address_fault, external_entry, hosts_advice, manifest_advice
+from momlint.readers.checks.certainty import graded
 from momlint.source.gaps import Effect, gap
 
 #: A host that a user or a script must replace, such as ``HUB_HOST``. It counts only if no broker has this name.
@@ -52,6 +53,8 @@ def find(network: Network) -> Iterator[Problem]:
                     message = phrase("unknown-address", address=address.text)
                     help_ = "add the address to its broker's `hosts`, or remove `closed` if the broker is external"
                     yield address_fault(broker, address, message, help_, label="unknown address")
+            elif peers.resolution(broker, address).is_dead_port:
+                yield _dead_port(broker, address)
             elif _PLACEHOLDER_HOST.search(address.text) and kind == "external":
                 message = phrase("placeholder-address", address=address.text)
                 help_ = "check the finished file, or write the host in lower case if it is real"
@@ -72,13 +75,16 @@ def _uncertain_sessions(peers: Peers, mirror: Broker) -> Iterator[Problem]:
         elif resolution.kind == "similar":
             name = resolution.targets[0].rpartition("#")[2]
             message = phrase("similar-address", address=address.text, names=listed([name]))
-            help_ = f"if it does, {_hosts_advice(name, address)}; otherwise list it for another, `external` broker"
+            help_ = f"if it does, {hosts_advice(name, address)}; otherwise list it for another, `external` broker"
             yield _gap(mirror, address, message, help_)
 
 
-def _hosts_advice(name: str, address: Address) -> str:
-    line = f"brokers: {{{json.dumps(name)}: {{hosts: [{json.dumps(address.text)}]}}}}"
-    return f"add `{line}` to a topology file with `deployment`"
+def _dead_port(broker: Broker, address: Address) -> Problem:
+    """Return the warning about a loopback port that no broker opens."""
+    entry = external_entry(f"tunnel-{address.port}", address)
+    help_ = f"correct the port; for a tunnel, list it under `brokers` in a topology file, as in `{entry}`"
+    problem = address_fault(broker, address, phrase("dead-local-port", address=address.text), help_, "closed port")
+    return graded(problem, "a tunnel or another program opens the port")
 
 
 def _may_fail(peers: Peers, broker: Broker, address: Address) -> bool:
@@ -105,7 +111,7 @@ def _unresolved(peers: Peers, broker: Broker, address: Address) -> Iterator[Prob
         message = phrase("ambiguous-address", address=address.text, targets=listed(targets, 10))
         if all("#" in id_ for id_ in targets) and (prefixed := prefixed_by_project(targets)):
             first, *others = prefixed
-            choose = f"if it reaches `{first}`, {_hosts_advice(first, address)}"
+            choose = f"if it reaches `{first}`, {hosts_advice(first, address)}"
             choose += f"; the other {'name is' if len(others) == 1 else 'names are'} {listed(others)}"
         yield replace(_gap(broker, address, message, choose), label="ambiguous address", severity=None)
     elif kind == "similar":

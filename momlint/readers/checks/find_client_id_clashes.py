@@ -16,6 +16,7 @@ from momlint.readers.checks.certainty import graded
 def find(network: Network) -> Iterator[Problem]:
     """Yield a problem for each connection that uses another connection's client id at the same broker."""
     yield from _among_replicas(network)
+    yield from _among_sites(network)
     peers = network.peers
     seen: dict[tuple[object, ...], tuple[Broker, ClientId]] = {}
     for broker in network.brokers.values():
@@ -45,6 +46,27 @@ def find(network: Network) -> Iterator[Problem]:
                     data={"broker": target},
                     fix=None if client.is_user_name else Fix("make_unique"),  # A new user needs an account.
                 )
+
+
+def _among_sites(network: Network) -> Iterator[Problem]:
+    """Yield a warning for each client id that a sibling site, outside this network, uses at the same public host."""
+    files = {broker.file for broker in network.brokers.values()}
+    for broker in network.brokers.values():
+        for client in broker.client_ids:
+            other = dict(network.peers.resolution(broker, client.address).shared_ids).get(client.name)
+            if other is None or other in files:
+                continue
+            target = f"{client.address.host}:{client.address.port}"
+            problem = Problem(
+                code="MOM809",
+                span=client.at.span,
+                message=phrase("site-clash", name=client.name, broker=target, effect=client.effect),
+                help=f"`{other}` has the same id and login; {client.advice}",
+                file=broker.file_of(client.at),
+                label="also used by another site",
+                data={"broker": target},
+            )
+            yield graded(problem, "the two sites never run at the same time")
 
 
 def _among_replicas(network: Network) -> Iterator[Problem]:

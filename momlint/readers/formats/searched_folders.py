@@ -21,7 +21,7 @@ _PACKAGE_FOLDERS = {
     "target": ("../Cargo.toml", ".rustc_info.json"),
     "Pods": ("../Podfile",),
 }  # fmt: skip
-#: Hidden folders in which people keep deployment files. Other hidden folders are searched only for topology files.
+#: Hidden folders in which people keep deployment files. Any other counts only for its topology or broker files.
 _DEPLOYMENT_FOLDERS = {
     ".ci", ".circleci", ".github", ".gitlab", ".devcontainer", ".docker", ".compose", ".k8s", ".kubernetes", ".helm",
     ".deploy", ".deployment", ".infra",

@@ -22,7 +22,7 @@ from momlint.base.versions import CURRENT, Version
 from momlint.findings import Problem
 from momlint.model.network.broker import Broker
 from momlint.model.network.comments import LineComments
-from momlint.model.network.linking import WIDENING, Assumption
+from momlint.model.network.linking import WIDENING, AssumedPeers, Assumption
 from momlint.model.network.locations import TOP
 from momlint.model.network.lowering import Lowered
 from momlint.model.network.protocols import RouterHooks
@@ -297,6 +297,8 @@ def _parts(
     cluster_peers = {key: resolution for key, resolution in deployment.cluster_peers if key[0] not in pipelines}
     external = {key for key, resolution in deployment.peers if key[0] in pipelines and resolution.kind == "external"}
     peers.update(cluster_peers)
+    if isinstance(assumption, AssumedPeers):  # Such a peer may join two families.
+        peers.update(assumption.resolutions)
     written, designed = (description.written, description.names) if description else ("", {})
     services = ((project, service) for project in read.projects for service in project.services)
     releases = {f"{project.file}#{service.name}": service.release_name for project, service in services}

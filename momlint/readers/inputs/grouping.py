@@ -28,6 +28,7 @@ from momlint.readers.inputs.addresses.alternatives import likeness
 from momlint.readers.inputs.addresses.cluster_aliases import cluster_aliases, with_aliases
 from momlint.readers.inputs.addresses.cluster_servers import dialled_servers, file_edges, resolve_clusters, used_slots
 from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint
+from momlint.readers.inputs.addresses.places import own_folder, site_parent
 from momlint.readers.inputs.addresses.resolving import AddressIndex
 from momlint.readers.inputs.census import (
     skipped_workload_names,
@@ -37,8 +38,9 @@ from momlint.readers.inputs.census import (
 )
 from momlint.readers.inputs.groups.candidates import CollectedBrokers, DeploymentCandidate, collect
 from momlint.readers.inputs.groups.dials import Dials
-from momlint.readers.inputs.groups.edges import Peers, joined_slots, mirrored_slots, own_folder, router_groups
+from momlint.readers.inputs.groups.edges import Peers, joined_slots, mirrored_slots, router_groups
 from momlint.readers.inputs.groups.leftovers import Leftovers
+from momlint.readers.inputs.groups.sibling_sites import with_shared_client_ids
 from momlint.readers.inputs.kinds import IGNORED, UNREAD, is_closed_link
 from momlint.readers.inputs.packagings import known_products
 from momlint.readers.inputs.paths.ends import may_restrict_paths
@@ -158,7 +160,7 @@ def _grouped(
     shared_clusters = _components(
         (other for other in collected.candidates if other.has_only_servers), file_edges(servers)
     )
-    peers = _with_ignored_peers(peers, kinds, candidates)
+    peers = with_shared_client_ids(_with_ignored_peers(peers, kinds, candidates), workspace)
 
     # Build one deployment for each variant of each connected group, unless other deployments have all its brokers.
     former = _former_names(endpoints)
@@ -294,25 +296,25 @@ def _with_claimed_peers(peers: Peers, kinds: Mapping[str, str], claimed: Collect
 
     Neither deployment checks such a link.
     """
-
-    def parent(file: str) -> str:
-        return os.path.dirname(own_folder(file) or os.path.abspath(file))
-
     if not claimed:
         return peers
     folders = {endpoint.broker.id: {*endpoint.folders, *enclosing_folders(endpoint.broker.file)} for endpoint in peers}
     listed = {
-        (parent(file), PRODUCTS[kind].family.name, stem_of(file).lower()): Resolution("claimed", (file,))
+        (site_parent(file), PRODUCTS[kind].family.name, stem_of(file).lower()): Resolution("claimed", (file,))
         for file, kind in kinds.items()
         if kind in LINKING_KINDS and real_path(file) in claimed and stem_of(file) not in COMMON_WORDS
     }
 
     def marked(broker: BrokerOutline, host: str, resolution: Resolution) -> Resolution:
-        if resolution.kind == "private" or any(parent(broker.file) in folders[target] for target in resolution.targets):
+        if resolution.kind == "private" or any(
+            site_parent(broker.file) in folders[target] for target in resolution.targets
+        ):
             return resolution
         # A router's connectors lead to brokers of any family.
         families = sorted({product.family.name for product in PRODUCTS.values()}) if broker.family.routed else []
-        keys = ((parent(broker.file), family, host.partition(".")[0]) for family in (broker.family.name, *families))
+        keys = (
+            (site_parent(broker.file), family, host.partition(".")[0]) for family in (broker.family.name, *families)
+        )
         return next((listed[key] for key in keys if key in listed), resolution)
 
     return {

@@ -121,6 +121,8 @@ def _selected(found: Sequence[Deployment], loaded: LoadedTopology, workspace: Wo
     if not selected:
         raise _NotFound(phrase("no-such-deployment", name=name, path=written, names=names), "correct `name`")
     described = _described(selected, deployments, loaded, workspace) if name else _chosen(selected, loaded, workspace)
+    if not described and name is None:
+        described = _only_caller(selected, loaded)
     if not described:
         message = phrase("several-deployments", path=written, count=len(deployments), names=names)
         help_ = "select one with `deployment: {path: …, name: …}`; if they should be linked, check their addresses"
@@ -132,6 +134,17 @@ def _selected(found: Sequence[Deployment], loaded: LoadedTopology, workspace: Wo
     return deployment._replace(
         files=tuple(dict.fromkeys(files)), described_by=DocumentRef(file, loaded.index), is_test_data=False
     )
+
+
+def _only_caller(deployments: Sequence[Deployment], loaded: LoadedTopology) -> list[Deployment]:
+    """Return the deployment that dials the ``hosts`` of a topology file, if only one does."""
+    hosts = declared_hosts(loaded.checked)
+    callers = [
+        deployment
+        for deployment in deployments
+        if any(declared_name(hosts, host, port) for (_, host, port), _ in deployment.peers)
+    ]
+    return callers if len(callers) == 1 else []
 
 
 def with_main_file(name: str, path: str, deployments: Sequence[Deployment]) -> list[Deployment]:

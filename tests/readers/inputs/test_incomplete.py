@@ -117,12 +117,12 @@ def test_the_topology_schema_lists_every_product():
 
 @pytest.mark.parametrize(
     ("peers", "is_stated"),
-    [(["10.0.0.2:1883", "10.0.0.1:1883"], True), (["10.0.0.2"], False), (["iot.example", "mq.example"], False)],
+    [(["10.0.0.2:1883", "10.0.0.2:1883"], True), (["10.0.0.2"], False), (["iot.example", "mq.example"], True)],
 )
-def test_a_proof_states_that_ip_addresses_count_as_external(peers, is_stated):
+def test_a_proof_states_that_unmatched_addresses_count_as_external(peers, is_stated):
     write({f"site{number}.conf": mosquitto(peer) for number, peer in enumerate(peers)})
     line = verdict(check())
-    assert (line.startswith("Proved"), "external IP address" in line) == (True, is_stated)
+    assert (line.startswith("Proved"), "No external address" in line) == (True, is_stated)
 
 
 def test_a_link_that_may_not_connect_prevents_a_proof_even_if_it_is_ignored():

@@ -60,7 +60,7 @@ LAYOUTS = {
     ),
     "series-of-sites": (clients("site1", "site2"), CLASH),
     "environments": (clients("site-dev", "site-test"), []),
-    "unrelated-clients": (clients("shop", "lab"), []),
+    "sibling-sites": (clients("shop", "lab"), ["MOM809 warning"] * 2),
     "alternative-folders": ({**clients("edge/dev", "edge/prod", host="hub"), "hub.conf": mosquitto()}, []),
     "loop-through-external-brokers": (
         {

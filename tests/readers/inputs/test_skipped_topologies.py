@@ -10,6 +10,7 @@ from tests.tools.compose.designs import shops
 pytestmark = pytest.mark.usefixtures("empty_folder")
 
 FAILING = shops().replace('topics: ["sales/#"]', 'topics: ["stock/#"]')
+INVALID_BRIDGE = "connection up\naddress hub:1883\ntopic a/#/b out\n"
 
 
 def write(file, text):
@@ -46,10 +47,31 @@ def test_the_folders_of_tools_and_ignored_ones_are_skipped(run, folder, marker):
     assert run("check").code == 0
 
 
-def test_a_hidden_folder_adds_no_broker(run):
+@pytest.mark.parametrize("file", [".mosquitto/edge.conf", ".config/mqtt/edge.conf", "team/.ops/.deep/edge.conf"])
+def test_a_broker_file_in_a_hidden_folder_is_checked(run, file):
     write("topology.yaml", shops())
-    write(".backup/mosquitto.conf", "connection up\naddress hub:1883\ntopic a/#/b out\n")
-    assert run("check").code == 0
+    write(file, INVALID_BRIDGE)
+    code, output, _ = run("check")
+    assert code == 1
+    assert file in output
+
+
+def test_the_project_beside_such_a_file_is_read_too(run):
+    write(".stack/edge.conf", "listener 1883\nallow_anonymous true\n")
+    volume = "./edge.conf:/mosquitto/config/mosquitto.conf"
+    write(".stack/compose.yaml", f"services:\n  gate: {{image: 'eclipse-mosquitto:2', volumes: ['{volume}']}}\n")
+    assert "gate" in run("inspect").out
+
+
+@pytest.mark.parametrize("folder", [".backup", ".old-sites", ".ignored"])
+def test_a_hidden_backup_or_ignored_folder_only_gets_a_note(run, folder):
+    write("topology.yaml", shops())
+    write(".gitignore", ".ignored\n")
+    write(f"{folder}/mosquitto.conf", INVALID_BRIDGE)
+    code, _, notes = run("check")
+    assert code == 0
+    assert f"skipped `{folder}" in notes
+    assert run("check", f"{folder}/mosquitto.conf").code == 1
 
 
 @pytest.mark.parametrize("target_exists", [True, False])

@@ -19,6 +19,7 @@ from momlint.base.hosts import (
     DEFAULT_NAMESPACE,
     MULTI_CLUSTER,
     NODE_PORTS,
+    is_loopback,
     is_private,
     server_name,
     service_of,
@@ -52,6 +53,7 @@ from momlint.readers.inputs.addresses.host_keys import (
     weak_keys,
     word_runs,
 )
+from momlint.readers.inputs.addresses.places import site_parent
 from momlint.readers.inputs.addresses.searching import (
     MAX_ALIASES,
     PRIVATE,
@@ -97,7 +99,27 @@ class LinkSearch(Search[BrokerEndpoint, BrokerEndpoint]):
     def answers(self, dial: Link) -> list[Answer]:
         """Return the one answer to a link. Its targets may be several variants of one broker."""
         host = unaliased(dial.source, dial.address.host)
-        return [Answer(self._with_replicas(host, dial.address.port, self._with_claims(dial, MAX_ALIASES)), host)]
+        resolution = self._with_replicas(host, dial.address.port, self._with_claims(dial, MAX_ALIASES))
+        if resolution.kind == "external" and is_loopback(host) and self._is_dead_port(dial):
+            resolution = resolution._replace(is_dead_port=True)
+        return [Answer(resolution, host)]
+
+    def _is_dead_port(self, dial: Link) -> bool:
+        """Return whether a loopback address that reaches no broker is beside another broker that listens on loopback.
+
+        The two then probably share a machine. Elsewhere, such an address is usually a tunnel.
+        """
+        source, address = dial.source, dial.address
+        if address.port is None or address in source.broker.clusters or source.namespaces:
+            return False
+
+        def is_beside(other: BrokerEndpoint) -> bool:
+            return other.identity != source.identity and source.broker.family.connects_to(other.broker.family)
+
+        folder = source.folders[0] if source.placement else site_parent(source.broker.file)
+        if any(map(is_beside, self._below(folder, "any-port"))):
+            return False
+        return any(is_beside(other) and run_together(source, other) for other in self._below(folder, "loopback"))
 
     def _with_replicas(self, host: str, port: int | None, resolution: Resolution) -> Resolution:
         """Add the replicas that share a host name with the broker that it was resolved to."""

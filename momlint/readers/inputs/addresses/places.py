@@ -13,6 +13,7 @@ from typing import NamedTuple
 from momlint.base.environments import environments_in
 from momlint.base.read_cache import once_per_run
 from momlint.base.spelling import WORD
+from momlint.readers.products.naming import stem_of
 from momlint.source.workspace import enclosing_folders
 
 
@@ -42,6 +43,17 @@ def place_of(file: str, variant: str, root: str) -> ProjectLocation:
     if "compose" in words:
         words -= {"docker"}
     return ProjectLocation(file, variant, enclosing_folders(file), words, environments_in(words))
+
+
+def own_folder(file: str) -> str | None:
+    """Return the absolute path of the folder that a broker is named after, or None if its file names it."""
+    name = stem_of(file)
+    return next((folder for folder in enclosing_folders(file) if os.path.basename(folder) == name), None)
+
+
+def site_parent(file: str) -> str:
+    """Return the absolute path of the folder that holds a standalone broker's file, or its `own_folder`."""
+    return os.path.dirname(own_folder(file) or os.path.abspath(file))
 
 
 def fitting(client: ProjectLocation, rivals: Sequence[ProjectLocation]) -> list[ProjectLocation]:

@@ -273,6 +273,8 @@ class _Search:
         # The search reaches the target of any other link anyway.
         if links := [link for link in walk.linked_folders if not Access(path).has(link)]:
             self.found.notes.append(f"skipped {listed(links, 3)}; to check a linked folder, pass it as an argument")
+        if walk.backups:
+            self.found.notes.append(f"skipped {listed(walk.backups, 3)}; to check a backup, pass it as an argument")
         if any(added):
             self.ignored.update(ignored_configs(walk.ignored, self.excluded))
         elif not walk.failures:

@@ -12,15 +12,18 @@ from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from itertools import pairwise
 
 from momlint.base.components import connected
-from momlint.base.hosts import is_loopback
+from momlint.base.hosts import is_loopback, local_network_of
 from momlint.base.labels import VARIANT_WORDS
 from momlint.model.network.peers import PeerKey, Resolution
 from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint
+from momlint.readers.inputs.addresses.places import own_folder, place_of, site_parent
 from momlint.readers.inputs.groups.discovery_edges import discovery_edges
 from momlint.readers.products.naming import stem_of
-from momlint.source.workspace import Workspace, enclosing_folders
+from momlint.source.workspace import Workspace
 
 Peers = Mapping[BrokerEndpoint, Mapping[PeerKey, Resolution]]
+#: Brokers that dial more private hosts than these are the sites of a fleet, and each has a peer of its own.
+_MAX_MUTUAL_HOSTS = 8
 
 
 def joined_slots(peers: Peers, workspace: Workspace) -> list[tuple[str, str]]:
@@ -96,6 +99,7 @@ def _edges(peers: Peers, workspace: Workspace) -> list[tuple[str, str]]:
         *_router_edges(peers),
         *_address_edges(peers, workspace),
         *_site_edges(peers),
+        *_mutual_edges(peers),
         *_shared_cluster_edges([*peers]),
         *discovery_edges(peers),
     ]
@@ -154,6 +158,30 @@ def _site_edges(peers: Peers) -> Iterator[tuple[str, str]]:
         yield from pairwise(slots.values())
 
 
+def _mutual_edges(peers: Peers) -> Iterator[tuple[str, str]]:
+    """Join the standalone brokers that may dial each other, by private addresses that match no broker.
+
+    They must be in one folder, or in sibling folders and dial hosts of one local network. Brokers of different
+    environments stay apart. `momlint.deployments.unmatched_addresses` then decides whether the addresses matter.
+    """
+    groups: dict[tuple[object, ...], dict[str, list[BrokerEndpoint]]] = defaultdict(lambda: defaultdict(list))
+    for source, resolutions in peers.items():
+        if source.placement is not None or source.broker.family.routed:
+            continue
+        file = source.broker.file
+        # A broker can be the peer of one like itself only if it listens on the port that it dials.
+        open_ports = {listener.port for listener in source.broker.listeners if not listener.is_on_loopback}
+        for (_, host, port), resolution in resolutions.items():
+            if resolution.kind == "external" and port in open_ports and (network := local_network_of(host)) is not None:
+                parent = site_parent(file)
+                environments = place_of(file, source.variant, parent).environments
+                key = parent, source.broker.family.name, environments, network if own_folder(file) else None
+                groups[key][host].append(source)
+    for by_host in groups.values():
+        if 1 < len(by_host) <= _MAX_MUTUAL_HOSTS:
+            yield from pairwise(source.slot for sources in by_host.values() for source in sources)
+
+
 def _router_edges(peers: Peers) -> Iterator[tuple[str, str]]:
     """Join the routers in one folder or in sibling folders, if one of them connects to another.
 
@@ -164,7 +192,7 @@ def _router_edges(peers: Peers) -> Iterator[tuple[str, str]]:
         broker = endpoint.broker
         is_router = broker.router and broker.router.takes_part and endpoint.placement is None and not broker.fragment
         if is_router and VARIANT_WORDS.isdisjoint(re.split(r"[\W_]", stem_of(broker.file).lower())):
-            siblings[os.path.dirname(own_folder(broker.file) or os.path.abspath(broker.file))].append(endpoint)
+            siblings[site_parent(broker.file)].append(endpoint)
     for group in siblings.values():
         files = {endpoint.broker.id for endpoint in group}
         has_unique_ids = len({endpoint.broker.called or endpoint.slot for endpoint in group}) == len(group)
@@ -174,12 +202,6 @@ def _router_edges(peers: Peers) -> Iterator[tuple[str, str]]:
             for resolution in peers[router].values()
         ):
             yield from pairwise(endpoint.slot for endpoint in group)
-
-
-def own_folder(file: str) -> str | None:
-    """Return the absolute path of the folder that a broker is named after, or None if its file names it."""
-    name = stem_of(file)
-    return next((folder for folder in enclosing_folders(file) if os.path.basename(folder) == name), None)
 
 
 def _shared_cluster_edges(endpoints: Sequence[BrokerEndpoint]) -> Iterator[tuple[str, str]]:

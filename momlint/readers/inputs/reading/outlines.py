@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from hashlib import blake2b
 from typing import NamedTuple
 
 from momlint.base.fingerprints import traced
+from momlint.base.hosts import ANY_HOST, is_loopback
 from momlint.base.loading import load
 from momlint.base.progress import counting
 from momlint.base.read_cache import Parsed
@@ -28,6 +29,20 @@ class ListenerBinding(NamedTuple):
 
     port: int
     bind: str | None
+
+    @property
+    def is_on_loopback(self) -> bool:
+        """Return whether the configuration binds the port to a loopback address."""
+        return self.bind is not None and self.bind not in ANY_HOST and is_loopback(self.bind)
+
+
+class ClientIdentity(NamedTuple):
+    """A client id that a broker states for the host and port. `login` is a digest of its user name and password."""
+
+    host: str
+    port: int | None
+    client_id: str
+    login: str
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -62,6 +77,7 @@ class BrokerOutline:
     shares_nodes: bool
     has_config: bool
     seeds: frozenset[str]
+    identities: tuple[ClientIdentity, ...]
 
     @property
     def file(self) -> str:
@@ -115,7 +131,18 @@ def outline_of(broker: Broker) -> BrokerOutline:
         shares_nodes=is_shared,
         has_config=broker.has_config,
         seeds=broker.seeds,
+        identities=tuple(_identities(broker)),
     )
+
+
+def _identities(broker: Broker) -> Iterator[ClientIdentity]:
+    """Yield the client ids that a broker states, except those of connections whose user name is unknown."""
+    logins = {connection.address: connection.logins for connection in broker.connections}
+    for client in broker.client_ids:
+        stated = [(login.user, login.password) for login in logins.get(client.address, ()) if login.user is not None]
+        if client.explicit and stated:
+            digest = blake2b(ascii(stated).encode(), digest_size=16).hexdigest()
+            yield ClientIdentity(client.address.host, client.address.port, client.name, digest)
 
 
 #: A run with workers stores a function here that reads standalone files in parallel. It takes the kind of each file,

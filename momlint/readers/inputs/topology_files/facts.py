@@ -11,12 +11,13 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
+from momlint.base.hosts import local_network_of
 from momlint.base.phrasing import phrase
 from momlint.base.read_cache import real_path
 from momlint.base.versions import Version
 from momlint.findings import Draft, Place
 from momlint.model.network.addresses import read_address
-from momlint.model.network.applications import client_id_of, is_client_id
+from momlint.model.network.applications import client_id_of, is_client_id, unmatched_servers
 from momlint.model.network.locations import TOP
 from momlint.model.network.model import NodeId
 from momlint.model.network.peers import EXTERNAL, PeerKey, Resolution
@@ -52,6 +53,8 @@ class Facts(NamedTuple):
     drafts: Sequence[Draft] = ()
     #: The ids of the configured brokers at each address under ``hosts``.
     hosts: Mapping[tuple[str, int | None], tuple[str, ...]] = {}
+    #: The private addresses of mirrors that only ``hosts`` resolves.
+    mirror_peers: tuple[tuple[PeerKey, Resolution], ...] = ()
 
     def applied_to_mirrors(self, peers: Sequence[tuple[PeerKey, Resolution]]) -> tuple[tuple[PeerKey, Resolution], ...]:
         """Settle the uncertain addresses that ``hosts`` lists, and omit the faulty ones. Those are then assumed."""
@@ -66,7 +69,7 @@ class Facts(NamedTuple):
                     kept += ((key, Resolution("found", servers)) for key in keys)
             elif not (is_declared and is_faulty and is_client_id(caller)):
                 kept.append(((caller, host, port), resolution))
-        return tuple(kept)
+        return (*kept, *self.mirror_peers)
 
     def applied_to(self, client: DeployedClient) -> DeployedClient:
         """Return a client whose declared addresses lead to their brokers."""
@@ -212,8 +215,29 @@ def read_facts(
 
     ids = {address: ids_named(name) for address, name in hosts.items()}
     return Facts(
-        tuple((key, resolved(key, resolution)) for key, resolution in peers), versions, tuple(others), drafts, ids
+        peers=tuple((key, resolved(key, resolution)) for key, resolution in peers),
+        versions=versions,
+        others=tuple(others),
+        drafts=drafts,
+        hosts=ids,
+        mirror_peers=tuple(_declared_servers(parts, hosts, {name: ids_named(name) for name in hosts.values()})),
     )
+
+
+def _declared_servers(
+    parts: Sequence[DeploymentPart], hosts: Hosts, ids: Mapping[str, Sequence[str]]
+) -> Iterator[tuple[PeerKey, Resolution]]:
+    """Resolve the private bootstrap servers of mirrors that ``hosts`` lists. `ids` has the brokers with each name."""
+    for peers in (part.joined.network.peers for part in parts if hosts):
+        for mirror in peers.brokers.values():
+            for address in unmatched_servers(mirror, peers):
+                name = declared_name(hosts, address.host, address.port)
+                if name is None or local_network_of(address.host) is None:
+                    continue
+                named = (peers.brokers[id_] for id_ in ids[name] if id_ in peers.brokers)
+                servers = tuple(broker.id for broker in named if is_cluster_server(broker.kind))
+                resolution = Resolution("found", servers[:1]) if servers else Resolution("declared", (name,))
+                yield (mirror.id, address.host, address.port), resolution
 
 
 def _configured(loaded: LoadedTopology, parts: Sequence[DeploymentPart]) -> dict[str, list[NodeId]]:

@@ -127,6 +127,11 @@ class MqttServer(Settings):
     storage: Storage | None = None
     container: Container | None = None
 
+    @property
+    def prefixes_topics(self) -> bool:
+        """Return whether a listener has a mount point."""
+        return bool(self.mounts)
+
     def access_at(self, port: int | None) -> ListenerAccess:
         """Return the access control of a listener."""
         return self.access.get(port) or self.access.get(None) or ListenerAccess()
