@@ -242,18 +242,30 @@ runs:
         fi
         if [ -n "$SARIF_FILE" ] && [ -f "$SARIF_FILE" ]; then
           # upload-sarif applies its `category` only to a run without `automationDetails`, so set it in the report.
-          "$BIN/python" -I - "$SARIF_FILE" "$SARIF_CATEGORY" <<'EOF'
+          "$BIN/python" -I - "$SARIF_FILE" "$SARIF_CATEGORY" "$UPLOAD_SARIF" <<'EOF'
         import json, pathlib, sys
-        file, category = pathlib.Path(sys.argv[1]), sys.argv[2]
+        file, category, is_uploaded = pathlib.Path(sys.argv[1]), sys.argv[2], sys.argv[3] == "true"
         log = json.loads(file.read_bytes())
         for run in log["runs"]:
             if category:
                 run["automationDetails"] = {"id": category.removesuffix("/") + "/"}
             else:
                 del run["automationDetails"]
+            # The upload below computes no fingerprints, so GitHub gets the hashes of the masked lines.
+            for result in run["results"]:
+                hashes = result["partialFingerprints"]
+                if is_uploaded and "momlint/maskedLineHash/v1" in hashes:
+                    hashes["primaryLocationLineHash"] = hashes.pop("momlint/maskedLineHash/v1")
         file.write_text(json.dumps(log, indent=2) + "\n")
         EOF
           echo "sarif-file=${SARIF_FILE#"$GITHUB_WORKSPACE"/}" >>"$GITHUB_OUTPUT"
+          # upload-sarif hashes the files below its `checkout_path`, secrets included, and logs or uploads the hashes.
+          # So it gets a folder without files, in which Git still finds the checked commit.
+          empty=$(mktemp -d "$RUNNER_TEMP/momlint-upload.XXXXXX")
+          if repository=$(git -C "$GITHUB_WORKSPACE" rev-parse --absolute-git-dir 2>/dev/null); then
+            echo "gitdir: $repository" >"$empty/.git"
+          fi
+          echo "empty-checkout=$empty" >>"$GITHUB_OUTPUT"
         fi
         if [ -f "$summary" ] && [ -n "${GITHUB_STEP_SUMMARY:-}" ]; then cat "$summary" >>"$GITHUB_STEP_SUMMARY"; fi
         exit "$code"
@@ -302,6 +314,10 @@ runs:
         always() && inputs.upload-sarif == 'true' && steps.check.outputs.sarif-file != ''
         && !(github.event_name == 'push' && github.actor == 'dependabot[bot]')
       uses: github/codeql-action/upload-sarif@5d4e8d1aca955e8d8589aabd499c5cae939e33c7 # v4.31.9
+      env:
+        # A CodeQL step of this job may have left the lines of its diff in the usual folder. They would match no result.
+        CODEQL_ACTION_TEMP: ${{ steps.check.outputs.empty-checkout }}
       with:
+        checkout_path: ${{ steps.check.outputs.empty-checkout }}
         sarif_file: ${{ steps.check.outputs.sarif-file }}
         category: ${{ inputs.sarif-category }}

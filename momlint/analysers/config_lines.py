@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any, Literal, TypeAlias
 
 from momlint.findings import Place, Position, Span, span_object
 from momlint.findings.masking import mask_lines
+from momlint.findings.masking.lengths import before_masks, shortened_line
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
@@ -119,5 +120,5 @@ class Lines:
     def _line(self, kind: LineKind, name: str, place: Place, change: str) -> ConfigLine:
         file, span, _ = self._loaded.locate(place)
         lines = self._texts.get(file, ())
-        text = lines[span.start.line - 1].strip() if span.start.line <= len(lines) else ""
-        return ConfigLine(kind, name, file, span, text, change)
+        text = shortened_line(lines, span.start.line).strip()
+        return ConfigLine(kind, name, file, before_masks(lines, span), text, change)

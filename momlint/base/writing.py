@@ -1,13 +1,19 @@
-"""Writes files atomically. From momlint, this module imports only `momlint.base.signals`."""
+"""Writes files atomically. From momlint, this module imports only `momlint.base.signals`.
+
+A run locks its temporary file, and the system releases that lock if the run is killed. The next write of the same file
+removes the temporary files that have no lock. A process id would be unreliable, because containers can share a folder.
+"""
 
 from __future__ import annotations
 
 import contextlib
 import errno
 import os
+import re
 import stat
+import sys
 from collections.abc import Iterator, Sequence
-from typing import NamedTuple
+from typing import BinaryIO, NamedTuple
 
 from momlint.base.signals import raising_on_termination
 
@@ -16,6 +22,10 @@ _SYSTEM = ("/dev/", "/proc/")
 #: An ordinary file system below ``/dev``.
 _SHARED_MEMORY = "/dev/shm/"
 _NONBLOCKING = getattr(os, "O_NONBLOCK", 0) | getattr(os, "O_NOCTTY", 0)
+#: The number of files that a process may have open beside its temporary files.
+_OTHER_OPEN_FILES = 200
+#: What the name of a temporary file adds to that of its file. Releases up to 0.12 used a process id, and took no lock.
+_TEMPORARY_SUFFIX = r"\.(?:momlint-[0-9a-f]{8}|(?P<process>[1-9][0-9]{0,6})-0)\.part"
 
 
 class Rewrite(NamedTuple):
@@ -41,23 +51,37 @@ def rewrite_files(rewrites: Sequence[Rewrite], *, keep_owner: bool = False) -> N
     paths to edit their targets.
     """
     path = ""
+    _allow_open_files(len(rewrites))
     try:
         with contextlib.ExitStack() as prepared_files:
             for path, _, new in rewrites:
                 if _is_special(path):
                     prepared_files.enter_context(_written_afterwards(path, new))
                     continue
-                temporary = prepared_files.enter_context(atomic_replacement(path))
-                with open(temporary, "wb") as stream:
+                with prepared_files.enter_context(atomic_replacement(path)) as stream:
                     stream.write(new)
                 if keep_owner and os.path.exists(path):
-                    copy_ownership(path, temporary)
+                    copy_ownership(path, stream.name)
             # Editors take no lock, so compare as late as possible. Only the renames follow.
             for path, old, _ in rewrites:
                 require_unchanged(path, old)
     except OSError as error:
         error.filename = error.filename2 or path
         raise
+
+
+def _allow_open_files(count: int) -> None:
+    """Raise the limit on open files if it leaves no room for `count` more. Each temporary file holds a lock."""
+    if sys.platform == "win32":
+        return
+    import resource
+
+    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    wanted = count + _OTHER_OPEN_FILES
+    if soft != resource.RLIM_INFINITY and soft < wanted:
+        resource.setrlimit(
+            resource.RLIMIT_NOFILE, (wanted if hard == resource.RLIM_INFINITY else min(wanted, hard), hard)
+        )
 
 
 def require_unchanged(path: str, old: bytes | None) -> None:
@@ -84,21 +108,26 @@ def _written_afterwards(path: str, data: bytes) -> Iterator[None]:
 
 
 @contextlib.contextmanager
-def atomic_replacement(path: str) -> Iterator[str]:
-    """Yield a temporary path next to `path`, and rename it to `path` if the block succeeds. Raises `OSError`.
+def atomic_replacement(path: str) -> Iterator[BinaryIO]:
+    """Yield a temporary file next to `path`, and rename it to `path` if the block succeeds. Raises `OSError`.
 
+    Write only through the stream, because the lock blocks other descriptors on an SMB share. The block may close it.
     A symlink at `path` is replaced, not followed, because it may come from an untrusted repository.
     """
-    with raising_on_termination():
-        temporary = _new_file(path)
+    _remove_leftovers(path)
+    with raising_on_termination(), contextlib.ExitStack() as lock:
+        stream = _new_file(path)
         try:
-            with contextlib.suppress(OSError):  # preserve the permissions
-                os.chmod(temporary, stat.S_IMODE(os.lstat(path).st_mode) if not os.path.islink(path) else 0o600)
-            yield temporary
-            os.replace(temporary, path)
+            with stream:
+                if sys.platform != "win32":  # The copy keeps the lock until the rename. Windows renames no open file.
+                    lock.callback(os.close, os.dup(stream.fileno()))
+                with contextlib.suppress(OSError):  # preserve the permissions
+                    os.chmod(stream.name, stat.S_IMODE(os.lstat(path).st_mode) if not os.path.islink(path) else 0o600)
+                yield stream
+            os.replace(stream.name, path)
         except BaseException:
             with contextlib.suppress(OSError):
-                os.unlink(temporary)
+                os.unlink(stream.name)
             raise
 
 
@@ -124,7 +153,7 @@ def write_file(path: str, data: bytes) -> None:
         with os.fdopen(descriptor, "wb") as stream:
             stream.write(data)
         return
-    with atomic_replacement(path) as temporary, open(temporary, "wb") as stream:
+    with atomic_replacement(path) as stream:
         stream.write(data)
 
 
@@ -137,11 +166,49 @@ def _is_special(path: str) -> bool:
         return False
 
 
-def _new_file(path: str) -> str:
-    for number in range(100):
-        temporary = f"{path}.{os.getpid()}-{number}.part"
+def _new_file(path: str) -> BinaryIO:
+    """Create a temporary file for `path`, and lock it where the system can."""
+    while True:
         # Create the file exclusively, because an existing name could be a symlink.
-        with contextlib.suppress(FileExistsError):
-            os.close(os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o666))
-            return temporary
-    raise FileExistsError(17, "too many leftover .part files exist for this path", path)
+        stream = open(f"{path}.momlint-{os.urandom(4).hex()}.part", "xb")  # noqa: SIM115
+        if sys.platform != "win32":
+            import fcntl
+
+            with contextlib.suppress(OSError):  # On a file system without locks, no run removes the file.
+                fcntl.flock(stream, fcntl.LOCK_EX)
+        if os.path.lexists(stream.name):
+            return stream
+        stream.close()  # Another run has taken it for a leftover, just before the lock.
+
+
+def _remove_leftovers(path: str) -> None:
+    """Remove the temporary files that killed runs have left for `path`, as far as the folder allows it."""
+    if sys.platform == "win32":
+        return
+    import fcntl
+
+    folder, name = os.path.split(path)
+    try:
+        neighbours = os.listdir(folder or os.curdir)
+    except OSError:
+        return  # The write itself reports a missing folder.
+    for neighbour in neighbours:
+        match = neighbour.startswith(name) and re.fullmatch(_TEMPORARY_SUFFIX, neighbour[len(name) :])
+        if not match or (match["process"] and _is_running(int(match["process"]))):
+            continue
+        leftover = os.path.join(folder, neighbour)
+        with contextlib.suppress(OSError):  # It is locked, a symlink or another user's.
+            descriptor = os.open(leftover, os.O_RDONLY | os.O_NOFOLLOW | _NONBLOCKING)
+            try:
+                fcntl.flock(descriptor, fcntl.LOCK_SH | fcntl.LOCK_NB)
+                os.unlink(leftover)
+            finally:
+                os.close(descriptor)
+
+
+def _is_running(process: int) -> bool:
+    try:
+        os.kill(process, 0)
+    except OSError as error:
+        return error.errno != errno.ESRCH
+    return True

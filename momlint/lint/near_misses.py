@@ -16,6 +16,7 @@ from typing import Final, Literal, NamedTuple, TypeAlias
 from momlint.base.spelling import WORD, SuggestedEdit, differ_in_number, is_near
 from momlint.findings import Position, Span
 from momlint.findings.masking import mask_lines
+from momlint.findings.masking.lengths import shortened
 
 #: A file and a line number.
 Line: TypeAlias = tuple[str, int]
@@ -95,6 +96,7 @@ class NearMisses:
     ) -> None:
         self._switches = [*switches]
         self._required = required
+        self._originals = texts
         self._texts: dict[str, list[str]] = {file: [*mask_lines(lines)] for file, lines in texts.items()}
         #: The file, line number and offset of each use of a word.
         self._places: dict[str, list[tuple[str, int, int]]] = defaultdict(list)
@@ -110,7 +112,8 @@ class NearMisses:
 
     def text_at(self, line: Line) -> str:
         """Return a line with its secrets masked."""
-        return self._texts[line[0]][line[1] - 1].strip()
+        file, number = line
+        return shortened(self._texts[file][number - 1], self._originals[file][number - 1]).strip()
 
     def count(self, word: str) -> int:
         """Return how often a word occurs."""

@@ -106,17 +106,25 @@ class Opened:
         if not self.is_configured:
             files = {source.file for loaded in self.topologies for source in loaded.sources}
             return Understanding(frozenset({self.source.file, *files}))
-        words = words_in(self.read_names() - self.read_passwords()) - words_in(self.misplaced_secrets)
-        return Understanding(frozenset(self.topology_files()), frozenset(words))
+        return Understanding(frozenset(self.topology_files()), frozenset(self.harmless_words()))
+
+    def harmless_words(self) -> set[str]:
+        """Return the words of `read_names` that are no secret."""
+        return words_in(self.read_names() - self.read_passwords()) - words_in(self.misplaced_secrets)
+
+    def file_lines(self) -> dict[str, Sequence[str]]:
+        """Return the unmasked lines of each source, and of each file that embeds one."""
+        files: dict[str, Sequence[str]] = {
+            file: text.lines for origin in self.origins.values() for file, text in origin.texts.items()
+        }
+        files.update((source.file, source.lines) for loaded in self.topologies for source in loaded.sources)
+        return files
 
     def find_misplaced_secrets(self) -> None:
         """Set `secrets` and `misplaced_secrets`, and mask the latter for the rest of the command."""
         if not self.is_configured:
             return
-        files: dict[str, Sequence[str]] = {
-            file: text.lines for origin in self.origins.values() for file, text in origin.texts.items()
-        }
-        files.update((source.file, source.lines) for loaded in self.topologies for source in loaded.sources)
+        files = self.file_lines()
         names = [file for file in files if file not in self.origins]
         written = [mask_lines(names), *(mask_lines(files[file]) for file in names)]
         generated = [mask_lines(lines) for file, lines in files.items() if file in self.origins]

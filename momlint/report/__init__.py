@@ -8,6 +8,7 @@ report always gives the same bytes.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.base.loading import load
@@ -67,6 +68,10 @@ def render(
         from momlint.report.advice import without_advice
 
         report, advice = without_advice(report)
+    if report.findings and name not in ("text", "sarif"):  # Carets and fingerprints need the exact spans.
+        from momlint.report.placing import with_stated_columns
+
+        report = replace(report, findings=[with_stated_columns(finding, report) for finding in report.findings])
     match name:
         case "text":
             from momlint.report import text

@@ -8,6 +8,7 @@ from dataclasses import replace
 from momlint.base.old_files import is_old, plain_name
 from momlint.findings import Finding, Related, Report
 from momlint.findings.masking.comparisons import quotable_sources
+from momlint.findings.masking.lengths import shortened_line, shortened_span
 
 _MAX_QUOTES, _MAX_CHARACTERS = 3, 120
 
@@ -33,8 +34,8 @@ def _quoting(finding: Finding, sources: Mapping[str, Sequence[str]]) -> Finding:
 
 
 def _quote(place: Related, masked_lines: Sequence[str]) -> str:
-    number, column = place.span.start
-    line = "".join(masked_lines[number - 1 : number])
+    number, column = shortened_span(masked_lines, place.span).start
+    line = shortened_line(masked_lines, number)
     if len(line) > _MAX_CHARACTERS:
         line = line[column - 1 : column - 1 + _MAX_CHARACTERS] + "…"
     return f"the base has `{' '.join(line.split())}` at {plain_name(place.file)}:{number}"

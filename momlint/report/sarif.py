@@ -18,11 +18,12 @@ from urllib.parse import quote
 
 from momlint.base.escaping import json_printable, printable
 from momlint.findings import OWN_FAULT, Severity
-from momlint.findings.masking import MASK
+from momlint.findings.masking import MASK, unmasked
 from momlint.findings.masking.understood import excerpt_lines
 from momlint.findings.wording import released
 from momlint.report.json import finding_object, requirement_object, verdict_object
 from momlint.report.line_hash import BLOCK, line_hashes
+from momlint.report.placing import with_stated_columns
 from momlint.report.requirements import worst_first
 from momlint.report.wording import by_severity, details
 from momlint.version import __version__
@@ -89,7 +90,10 @@ def render(report: Report, rules: Sequence[RuleInfo] = ()) -> str:
         "originalUriBaseIds": {ROOT: {"description": {"text": "The folder in which momlint was run."}}},
         "invocations": [invocation],
         "columnKind": "unicodeCodePoints",
-        "results": [_result(finding, index[finding.code], fingerprints[id(finding)]) for finding in findings],
+        "results": [
+            _result(with_stated_columns(finding, report), index[finding.code], fingerprints[id(finding)])
+            for finding in findings
+        ],
         "properties": {"verdict": _verdict(report.verdict)},
     }
     log = {"$schema": SCHEMA, "version": "2.1.0", "runs": [run]}
@@ -223,16 +227,13 @@ def _fingerprints(report: Report, findings: Sequence[Finding]) -> dict[int, dict
     """Map ``id(finding)`` to fingerprints that stay the same when the finding moves to another line.
 
     ``momlint/v1`` hashes the file, the code, the source text and an occurrence number. The other fingerprint is
-    GitHub's. Both hash only what an excerpt may show, because a reader could test guesses of a secret against them.
+    that of its line. Both hash only what an excerpt may show, because a reader could test guesses of a secret.
     """
     wanted: dict[str, set[int]] = {}
     for finding in findings:
         wanted.setdefault(finding.file, set()).add(finding.span.start.line)
     shown = cache(lambda file: excerpt_lines(report.sources.get(file, ())))
-    hashes = {
-        file: line_hashes([*map(_without_lengths, shown(file)[: max(lines) + BLOCK])], lines)
-        for file, lines in wanted.items()
-    }
+    of_lines = {file: _line_fingerprints(shown(file), lines) for file, lines in wanted.items()}
     seen: dict[tuple[str, str, str], int] = {}
     result: dict[int, dict[str, str]] = {}
     for finding in report.findings:
@@ -243,9 +244,23 @@ def _fingerprints(report: Report, findings: Sequence[Finding]) -> dict[int, dict
         seen[key] = number + 1
         text = "\0".join((*key, str(number)))
         ours = hashlib.sha256(text.encode("utf-8", "surrogatepass")).hexdigest()[:32]
-        line = hashes.get(finding.file, {}).get(finding.span.start.line)
-        result[id(finding)] = {"momlint/v1": ours} | ({"primaryLocationLineHash": line} if line else {})
+        result[id(finding)] = {"momlint/v1": ours} | of_lines.get(finding.file, {}).get(finding.span.start.line, {})
     return result
+
+
+def _line_fingerprints(masked: Sequence[str], numbers: set[int]) -> dict[int, dict[str, str]]:
+    """Return GitHub's hash of some masked lines, by line number and under its name.
+
+    GitHub's upload action hashes the real file too, and logs its value if `primaryLocationLineHash` has another. So a
+    hash that covers a mask gets its own name. ``action.yml`` renames it, and keeps the upload away from the files.
+    """
+    end = max(numbers) + BLOCK
+    of_file = line_hashes(unmasked(masked)[:end], numbers)
+    fingerprints = {}
+    for number, value in line_hashes([*map(_without_lengths, masked[:end])], numbers).items():
+        name = "primaryLocationLineHash" if value == of_file[number] else "momlint/maskedLineHash/v1"
+        fingerprints[number] = {name: value}
+    return fingerprints
 
 
 def _without_lengths(masked: str) -> str:

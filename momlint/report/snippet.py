@@ -7,9 +7,11 @@ and control characters to keep the carets aligned.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.base.escaping import without_commands
+from momlint.findings.masking.lengths import shortened_line, shortened_span
 
 if TYPE_CHECKING:
     from momlint.findings import Span
@@ -33,29 +35,30 @@ def rows(lines: Sequence[str], span: Span, width: int, mark: str = "^", parent: 
     """Return the snippet lines for `span`, each at most `width` columns wide.
 
     `parent` adds the nearest earlier line with less indentation. A multi-line span shows its first and last lines. A
-    span beyond the text points to the end of the last line. An empty text gives no lines.
+    span beyond the text points to the end of the last line. An empty text gives no lines. Masks are shortened.
     """
     if not lines:
         return []
+    span, shown = shortened_span(lines, span), partial(shortened_line, lines)
     start_line = min(span.start.line, len(lines))
-    start_column = span.start.column if span.start.line <= len(lines) else len(lines[-1]) + 1
+    start_column = span.start.column if span.start.line <= len(lines) else len(shown(len(lines))) + 1
     end_line = min(max(span.end.line, start_line), len(lines))
-    end_column = span.end.column if span.end.line <= len(lines) else len(lines[-1]) + 1
+    end_column = span.end.column if span.end.line <= len(lines) else len(shown(len(lines))) + 1
     # A span that ends at the start of a line is shown as ending on the previous line.
-    while end_line > start_line and not lines[end_line - 1][: end_column - 1].strip():
+    while end_line > start_line and not shown(end_line)[: end_column - 1].strip():
         end_line -= 1
-        end_column = len(lines[end_line - 1]) + 1
+        end_column = len(shown(end_line)) + 1
 
     snippet = []
     if parent and (above := _parent(lines, start_line)) is not None:
-        line = lines[above - 1]
+        line = shown(above)
         indent = len(line) - len(line.lstrip())
         snippet.append(SnippetLine(above, _window(line, indent, indent + 1, width, mark)[0]))
-    first = lines[start_line - 1]
+    first = shown(start_line)
     stop = end_column - 1 if end_line == start_line else len(first.rstrip())
     snippet.append(SnippetLine(start_line, *_window(first, start_column - 1, stop, width, mark)))
     if end_line > start_line:
-        last = lines[end_line - 1]
+        last = shown(end_line)
         indent = len(last) - len(last.lstrip())
         snippet.append(SnippetLine(end_line, *_window(last, indent, end_column - 1, width, mark)))
     return snippet

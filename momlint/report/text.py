@@ -12,17 +12,19 @@ from typing import TYPE_CHECKING
 from momlint.base.escaping import printable
 from momlint.base.phrasing import counted, joined
 from momlint.findings import Related, Severity
-from momlint.findings.verdict import BASE_RUNS, Status
+from momlint.findings.masking.lengths import before_masks
+from momlint.findings.verdict import Status
 from momlint.report import brief
 from momlint.report.causes import by_cause, cause_notes
 from momlint.report.closing import first_words, totals_line
 from momlint.report.folding import folded
+from momlint.report.placing import quotable
 from momlint.report.worded import PAGE_WIDTH, text_lines
 from momlint.report.wording import (
     affected_line,
     by_severity,
+    location,
     no_command,
-    place,
     see,
     shown_path,
     shown_verdict,
@@ -84,7 +86,7 @@ def render(
     is_long = len(brief_notes) > 1 or any(len(entry.finding.related) > 1 for entry in brief_notes.values())
     brief_notes = brief_notes if notes == "brief" and is_long else {}
     blocks = [
-        _finding(entry, _sources_of(entry.finding, report), painter, width)
+        _finding(entry, quotable(entry.finding, report), painter, width)
         for entry in findings[: len(findings) - len(brief_notes)]
     ]
     if later_errors:
@@ -92,7 +94,7 @@ def render(
     shown, omitted = brief.most_important([entry.finding for entry in brief_notes.values()])
     omitted += [other for note in omitted for other in brief_notes[id(note)].others]
     repeats = Counter(filter(None, map(brief.cause_of, omitted)))
-    blocks += [_packed(brief_notes[id(note)], repeats, painter, width) for note in shown]
+    blocks += [_packed(brief_notes[id(note)], quotable(note, report), repeats, painter, width) for note in shown]
     if omitted:
         blocks.append(f"{folded(brief.omitted_line(omitted), width, 2)}\n")
     blocks += [_section(section, painter) for section in report.sections]
@@ -115,10 +117,16 @@ def _section(section: ReportSection, painter: _Painter) -> str:
     return "".join(line.rstrip() + "\n" for line in lines)
 
 
-def _packed(entry: brief.Folded, repeats: Counter[Related], painter: _Painter, width: int | None) -> str:
+def _packed(
+    entry: brief.Folded,
+    sources: dict[str, Sequence[str]],
+    repeats: Counter[Related],
+    painter: _Painter,
+    width: int | None,
+) -> str:
     """Render a note without its source lines. `repeats` counts the omitted notes by their cause."""
     note = entry.finding
-    lines = [_heading(note, painter, width), f" {painter('-->', _GUTTER)} {place(note)}"]
+    lines = [_heading(note, painter, width), f" {painter('-->', _GUTTER)} {_location(note, sources)}"]
     if entry.extent:
         lines.append(folded(_note(1, painter, "found", _extent(entry)), width, 4))
     if note.affected is not None and (affected := affected_line(note.affected)):
@@ -128,6 +136,10 @@ def _packed(entry: brief.Folded, repeats: Counter[Related], painter: _Painter, w
         lines.append(folded(_note(1, painter, "affects", others), width, 4))
     lines += (folded(line, width, 4) for line in _help(note, 1, painter))
     return "".join(f"{line}\n" for line in lines)
+
+
+def _location(place: Finding | Related, sources: dict[str, Sequence[str]]) -> str:
+    return location(place.file, before_masks(sources.get(place.file, ()), place.span))
 
 
 def _extent(entry: brief.Folded) -> str:
@@ -151,12 +163,6 @@ class _Painter:
         return f"{style}{text}{_RESET}" if self._enabled and style and text else text
 
 
-def _sources_of(finding: Finding, report: Report) -> dict[str, Sequence[str]]:
-    from momlint.findings.masking.comparisons import quotable_sources  # compiling its patterns would slow every start
-
-    return quotable_sources(finding, report.sources, has_base=BASE_RUNS in report.proof.assumed)
-
-
 def _finding(entry: brief.Folded, sources: dict[str, Sequence[str]], painter: _Painter, width: int | None) -> str:
     """Render a finding: its heading, its snippet, its related locations, and then notes such as the help.
 
@@ -173,7 +179,10 @@ def _finding(entry: brief.Folded, sources: dict[str, Sequence[str]], painter: _P
     gutter = len(str(max(shown)))
     columns = (width or WIDTH) - gutter - 3
 
-    lines = [_heading(finding, painter, width), f"{' ' * gutter}{painter('-->', _GUTTER)} {place(finding)}"]
+    lines = [
+        _heading(finding, painter, width),
+        f"{' ' * gutter}{painter('-->', _GUTTER)} {_location(finding, sources)}",
+    ]
     primary = rows_around(sources.get(finding.file, ()), finding.span, finding.labelled_span, columns)
     lines += _source(
         snippet=primary, gutter=gutter, columns=columns, painter=painter, style=style, label=printable(finding.label)
@@ -256,9 +265,8 @@ def _related(
 ) -> list[str]:
     from momlint.report.snippet import rows
 
-    location = f"{shown_path(other.file)}:{other.span.start.line}:{other.span.start.column}"
     snippet = rows(sources.get(other.file, ()), other.span, columns, mark="-")
-    header = f"{' ' * gutter}{painter(':::', _GUTTER)} {location}"
+    header = f"{' ' * gutter}{painter(':::', _GUTTER)} {_location(other, sources)}"
     if not snippet:
         return [f"{header}: {printable(other.message)}"]
     return [header, *_source(snippet, gutter, columns, painter, style=_GUTTER, label=printable(other.message))]

@@ -15,7 +15,7 @@ from momlint.report.worded import Item, WordedVerdict
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from momlint.findings import Affected, Finding, Report, Witness
+    from momlint.findings import Affected, Finding, Report, Span, Witness
 
 #: The maximum number of names in a line. The JSON report lists them all.
 NAMES_SHOWN = 5
@@ -45,7 +45,12 @@ def shown_verdict(report: Report, advice: Sequence[str] = (), *, verbose: bool =
 
 def place(finding: Finding) -> str:
     """Format the location of `finding` as ``file:line:column``."""
-    return f"{shown_path(finding.file)}:{finding.span.start.line}:{finding.span.start.column}"
+    return location(finding.file, finding.span)
+
+
+def location(file: str, span: Span) -> str:
+    """Format the start of a span as ``file:line:column``."""
+    return f"{shown_path(file)}:{span.start.line}:{span.start.column}"
 
 
 def shown_path(file: str) -> str:

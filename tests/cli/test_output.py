@@ -108,6 +108,7 @@ def test_killed_in_the_midst_of_writing(topology: Path, tmp_path: Path) -> None:
         "    def __init__(self, stream): self.stream = stream\n"
         "    def __enter__(self): return self\n"
         "    def __exit__(self, *_): self.stream.close()\n"
+        "    def __getattr__(self, name): return getattr(self.stream, name)\n"
         "    def write(self, data):\n"
         "        self.stream.write(data[: len(data) // 2]); self.stream.flush()\n"
         "        os.kill(os.getpid(), signal.SIGKILL)\n"
@@ -126,3 +127,5 @@ def test_killed_in_the_midst_of_writing(topology: Path, tmp_path: Path) -> None:
     assert report.read_text() == OLD
     (part,) = (path for path in topology.parent.iterdir() if path.name.endswith(".part"))
     assert part.stat().st_size > LIMIT
+    start(topology, "report", "--format", "json").communicate(timeout=HANG_SECONDS)
+    assert {path.name for path in topology.parent.iterdir()} == {topology.name, "report"}

@@ -19,12 +19,15 @@ from tests.cli.bridged_sites import bridge, commit, site
 from tests.cli.terraform_topics import PROVIDER, topic
 from tests.cli.topologies import BLACK_HOLE, GOOD
 from tests.comparison.estates import VINEYARDS
+from tests.deployments.changes.effects import histories
 from tests.support.paths import CHECKOUT
 from tests.support.repositories import write
+from tests.support.sarif_upload import BRIDGE, KEY, SECRETS, hashes_of, upload
 from tests.support.verdicts import MIXED_STATES, verdict_in
 
 ACTION: dict[str, Any] = yaml.safe_load((CHECKOUT / "action.yml").read_text())
 STEPS: list[dict[str, Any]] = ACTION["runs"]["steps"]
+(UPLOAD,) = [step for step in STEPS if "upload-sarif" in step.get("uses", "")]
 
 pytestmark = pytest.mark.skipif(shutil.which("bash") is None, reason="the steps are scripts for bash")
 
@@ -139,8 +142,7 @@ def test_action_inputs_are_documented_and_steps_are_pinned() -> None:
 
 
 def test_the_action_uploads_nothing_from_a_push_by_dependabot() -> None:
-    (upload,) = [step for step in STEPS if "upload-sarif" in step.get("uses", "")]
-    assert upload["if"].endswith("&& !(github.event_name == 'push' && github.actor == 'dependabot[bot]')")
+    assert UPLOAD["if"].endswith("&& !(github.event_name == 'push' && github.actor == 'dependabot[bot]')")
 
 
 def test_documented_third_party_actions_are_pinned() -> None:
@@ -401,3 +403,28 @@ def test_the_report_carries_the_category(category: str, details: dict[str, str] 
     (run,) = json.loads((job.workspace / "momlint.sarif").read_text())["runs"]
     assert run.get("automationDetails") == details
     assert [result["ruleId"] for result in run["results"] if result["level"] == "error"] == ["MOM303"]
+
+
+@pytest.mark.slow
+def test_the_action_neither_logs_nor_uploads_the_hash_of_a_secret(tmp_path, monkeypatch):
+    job = Job(tmp_path, {"upload-sarif": "true"})
+    monkeypatch.chdir(job.workspace)
+    uploads = []
+    for secret in SECRETS:
+        write({"mosquitto.conf": BRIDGE.format(secret)})
+        histories.commit()
+        assert job.check() == 1
+        log = json.loads(Path(job.value(UPLOAD["with"]["sarif_file"])).read_text())
+        checkout = job.value(UPLOAD["with"]["checkout_path"])
+        uploads.append(upload(log, checkout))
+        assert head_in(checkout) == head_in(job.workspace)
+    fingerprints, logged = uploads[0]
+    assert (uploads[1], logged) == (uploads[0], [])
+    assert {KEY in hashes for hashes in fingerprints} == {True}
+    # With the real files, the upload would log a hash that covers the password.
+    assert hashes_of(BRIDGE.format(SECRETS[1]))[2] in upload(log, job.workspace)[1]
+
+
+def head_in(folder):
+    """Return the commit for which the upload reports its results."""
+    return subprocess.run(["git", "rev-parse", "HEAD"], cwd=folder, capture_output=True, check=True).stdout

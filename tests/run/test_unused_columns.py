@@ -144,7 +144,7 @@ def test_an_unused_cell_reaches_no_output_and_no_cache_file(capsys, monkeypatch)
 def test_the_studio_shows_no_unused_cell():
     write({"topology.yaml": TOPOLOGY, "shops.csv": f"id,note,region,hub,ms\n1,{MARKER},eu,north,400\n"})
     page = str(StudioSession("topology.yaml", Options()).data())
-    assert "1,******,eu,north,400" in page
+    assert "1,***,eu,north,400" in page
     assert MARKER not in page
 
 
@@ -176,7 +176,7 @@ def test_a_comparison_shows_no_unused_cell_of_either_version(tmp_path, monkeypat
     commit(Path.cwd())
     write({"shops.csv": shops.replace("2,eu", "2,us").replace("3,eu,south,4", "3,eu,south,400")})
     text = outputs(capsys, [["check", ".", "--base", "HEAD"], ["diff", ".", "--base", "HEAD"]])
-    assert "3,eu,south,400,******" in text
+    assert "3,eu,south,400,***" in text
     assert MARKER not in text
 
 

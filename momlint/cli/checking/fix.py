@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import difflib
-import io
 import os
 from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING
@@ -15,7 +13,6 @@ from momlint.cli import exits
 from momlint.cli.console import Progress, complain, read_stdin, write
 from momlint.cli.outputs import note_printer
 from momlint.findings import OWN_FAULT, Severity
-from momlint.findings.masking import mask_lines
 from momlint.readers.inputs.discovery import discover
 from momlint.run.arguments import Arguments
 from momlint.run.checking import Run
@@ -23,9 +20,6 @@ from momlint.run.checking import Run
 if TYPE_CHECKING:
     from momlint.findings import Finding
     from momlint.tools.fixing.fixer import Fixer, FixResult
-
-#: The number of unchanged lines on each side of a change in a diff.
-_CONTEXT = 3
 
 
 def fix(arguments: Arguments, *, diff: bool, safe: bool, only_changes: bool = False) -> int:
@@ -111,39 +105,21 @@ def _write_back(changes: Sequence[Rewrite]) -> None:
         raise UsageError(f"{file}: {outcome}: {error.strerror or error}") from error
 
 
-def _diff(file: str, old: bytes, new: bytes, results: Iterable[FixResult]) -> str:
-    """Return a unified diff for ``patch -p0`` that keeps the file's line endings.
+def _diff(file: str, old: bytes, new: bytes, results: Sequence[FixResult]) -> str:
+    """Return the patch of one file, and say so if its masks keep it from applying."""
+    from momlint.tools.fixing.unified_diff import unified_diff
 
-    The context shrinks until it holds no secret. A secret in a changed line is masked.
-    """
-    before, after = (list(io.StringIO(data.decode("utf-8-sig"), newline="")) for data in (old, new))
-    masked: dict[str, str] = {}
-    for version in (before, after):
-        bare = [line.rstrip("\r\n") for line in version]
-        masked |= {line: shown for line, shown in zip(bare, mask_lines(bare), strict=True) if line != shown}
-    for result in results:
-        masked.update(result.masked)
-    for context in range(_CONTEXT, -1, -1):
-        lines = [*difflib.unified_diff(before, after, file, file, n=context)]
-        if all(_masked(line, masked) == line for line in lines if line.startswith(" ")):
-            break
-    safe_lines = [_masked(line, masked) for line in lines]
-    if safe_lines != lines:
+    diff = unified_diff(file, old, new, results)
+    if diff.is_masked:
         why = "the diff masks a secret or an unused column, so `patch` cannot apply it"
         complain(f"momlint: note: {file}: {why}; run `momlint fix`")
-    return "".join(line if line.endswith("\n") else f"{line}\n\\ No newline at end of file\n" for line in safe_lines)
-
-
-def _masked(line: str, masked: dict[str, str]) -> str:
-    """Return a line of a diff without its secrets."""
-    text = line[1:].rstrip("\r\n")
-    return line[0] + masked.get(text, text) + line[1 + len(text) :]
+    return diff.text
 
 
 def _edit_lines(results: Iterable[FixResult]) -> Iterator[str]:
     for result in results:
         for finding in result.gone:
-            start = finding.span.start
+            start = result.stated_span(finding).start
             yield f"{finding.file}:{start.line}:{start.column}: fixed {finding.code}: {finding.message}\n"
         for file, description in result.changes:
             yield f"{file}: applied: {description}\n"

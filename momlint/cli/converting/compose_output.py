@@ -15,15 +15,17 @@ from momlint.deployments.plans.comparison import Change, with_effect
 from momlint.deployments.plans.items import Effect
 from momlint.findings import Finding, Position, Report, Severity, Span
 from momlint.findings.masking import mask, mask_lines
+from momlint.findings.masking.lengths import before_masks, shortened_line
 from momlint.findings.settings import Setting, merged_settings
 from momlint.model.topology.load import LoadedTopology
 from momlint.model.written_files import COMPOSE_FILE, FileList
 from momlint.report import snippet
 from momlint.report.entries import Names
+from momlint.report.placing import with_stated_columns
 from momlint.report.settings import setting_items
 from momlint.report.text import WIDTH
 from momlint.report.worded import ASSUMED, NOT_COVERED, PAGE_WIDTH, Item, TitledList, WordedVerdict, text_lines
-from momlint.report.wording import place, shown_path, shown_verdict
+from momlint.report.wording import location, place, shown_verdict
 from momlint.tools.compose.confirming import Confirmation
 from momlint.tools.compose.edits import Edits, find_edits
 from momlint.tools.compose.folder import Conflicts, Folder
@@ -124,8 +126,8 @@ def _unchecked_parts(confirmation: Confirmation) -> list[str]:
         return []
     report = confirmation.report
     serious = [finding for finding in report.findings if finding.severity is not Severity.NOTE]
-    lines = _located_messages(serious or report.findings) or [shown_verdict(report).outcome]
-    return [*map(confirmation.with_real_paths, lines)]
+    lines = _located_messages([with_stated_columns(finding, report) for finding in serious or report.findings])
+    return [*map(confirmation.with_real_paths, lines or [shown_verdict(report).outcome])]
 
 
 def _located_messages(findings: Sequence[Finding]) -> list[str]:
@@ -186,7 +188,7 @@ def _edited_lines(present: bytes, edits: Edits) -> list[str]:
     rows: list[str] = []
     for change in edits.changes:
         indices = range(change.start, change.start + len(change.edited))
-        rows += (f"{index + 1:>6} + {masked[index]}" for index in indices)
+        rows += (f"{index + 1:>6} + {shortened_line(masked, index + 1)}" for index in indices)
         rows += (f"{'':>6} - {line.decode().rstrip()}" for line in change.written)
     shown = [_shown(row)[:WIDTH] for row in rows[:_SHOWN_LINES]]
     return [*shown, f"  and {len(rows) - _SHOWN_LINES:,} more"] if len(rows) > _SHOWN_LINES else shown
@@ -240,10 +242,11 @@ def _refusal_block(loaded: LoadedTopology, refusal: Refusal) -> Iterator[str]:
 
 
 def _error_block(file: str, source_lines: Sequence[str], span: Span, reason: str, advice: str) -> Iterator[str]:
-    rows = snippet.rows(mask_lines(source_lines), span, (columns() or WIDTH) - 10)
+    masked = mask_lines(source_lines)
+    rows = snippet.rows(masked, span, (columns() or WIDTH) - 10)
     margin = " " * len(str(span.end.line))
     yield f"error: {_shown(reason)}"
-    yield f"{margin}--> {shown_path(file)}:{span.start.line}:{span.start.column}"
+    yield f"{margin}--> {location(file, before_masks(masked, span))}"
     for row in rows:
         yield f"{row.number:>{len(margin)}} | {row.text}"
         if row.mark is not None:

@@ -12,6 +12,9 @@ from momlint.base.errors import UsageError
 from momlint.cli import exits, topologies
 from momlint.cli.console import complain, read_stdin, refuse_input, write
 from momlint.findings.masking import mask_problem
+from momlint.findings.masking.lengths import before_masks
+from momlint.findings.masking.understood import excerpt_lines
+from momlint.findings.masking.unread import texts_of
 from momlint.model.opened import real_location
 from momlint.readers.inputs.discovery import discover
 from momlint.readers.inputs.kinds import classify
@@ -125,12 +128,12 @@ def _problems(topology: OpenedTopology) -> list[Problem]:
         problem for loaded in opened.topologies if loaded.index not in opened.joined for problem in loaded.problems
     ]
     understanding = opened.understanding()
-    sources = (source for loaded in opened.topologies for source in loaded.sources)
-    lines = {source.file: understanding.masked(source.file, source.lines) for source in sources}
+    lines = {file: understanding.masked(file, original) for file, original in opened.file_lines().items()}
     problems = []
     for problem in (*opened.joined[topology.loaded.index].problems, *packaging):
         file, span = real_location(opened, problem.file or opened.source.file, problem.span)
         masked = mask_problem(problem, lines.get(problem.file or "", ()))
+        span = before_masks(excerpt_lines(lines.get(file, ()), [*texts_of(masked)]), span)
         problems.append(replace(masked, file=file, span=span, kind=kind_of(problem)))
     return problems
 

@@ -41,6 +41,6 @@ def smallest_edits(
     # The search counts its own trials, so it must not use the time of the query.
     answer = with_timer_paused(lambda: corrector.search(clues, delivers, at_limit=at_limit))
     return [
-        (SourceLine(edit.file, edit.replacements[0].span, corrector.near_misses.text_at(edit.line)), advice)
+        (query.opened.quoted(edit.file, edit.replacements[0].span, corrector.near_misses.text_at(edit.line)), advice)
         for edit, advice in ((correction.edit, correction.advice) for correction in answer.corrections)
     ]

@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 from momlint.base.columns import indent_of
 from momlint.base.phrasing import counted
 from momlint.findings import Position, Span
+from momlint.findings.masking.lengths import shortened
 from momlint.revisions.hunks import Hunk, WordEdit, word_edits
 
 #: An instruction quotes at most this many characters of each version.
@@ -84,7 +85,8 @@ class Undoing(NamedTuple):
         if self.old_value() or not self.shows_base():
             return advice
         indent = self._former_indent()
-        listed = [line[indent : indent + _MAX_COLUMNS] for line in self.former[:_MAX_LISTED]]
+        former = map(shortened, self.former[:_MAX_LISTED], self.hunk.text)
+        listed = [line[indent : indent + _MAX_COLUMNS] for line in former]
         if len(self.former) > _MAX_LISTED:
             listed.append(f"... and {counted(len(self.former) - _MAX_LISTED, 'more line')}")
         separator = "\n" if "\n" in advice else "; "

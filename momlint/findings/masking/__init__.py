@@ -6,6 +6,8 @@ also masks the credentials that readers have evaluated (see `momlint.source.cred
 
 Patterns miss a secret in a damaged line. So in every file that is not a topology file, `understood` also masks each
 word of an excerpt that momlint has not understood, and `unread` masks that word in messages.
+
+A masked line keeps its length. Print it, and any column in it, only through `lengths`.
 """
 
 from momlint.findings.masking.reports import mask_finding, mask_problem, mask_report

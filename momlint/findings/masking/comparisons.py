@@ -8,13 +8,14 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
-from typing import Final, TypeAlias, overload
+from functools import partial
+from typing import Final, TypeAlias
 
 from momlint.base.old_files import is_old, plain_name
 from momlint.base.rule_files import traits_of
 from momlint.findings import Finding
 from momlint.findings.masking.harmless import SWITCH, is_harmless
-from momlint.findings.masking.text import MASK
+from momlint.findings.masking.text import MASK, RemaskedLines
 from momlint.findings.masking.understood import WORD, excerpt_lines, is_known
 from momlint.findings.masking.unread import texts_of
 from momlint.findings.meaning import FindingRole
@@ -68,7 +69,8 @@ def quotable_sources(
         quotable[file] = excerpt_lines(sources[file], stated)
         if has_base and not has_known_names and (compares_values or is_unread or is_old(file)):
             accepts = _is_harmless_variable if has_variables or _is_about_variable(finding) else _is_harmless_setting
-            quotable[file] = _ComparedLines(quotable[file], _stated_names(finding), accepts)
+            mask_line = partial(harmless_parts, names=_stated_names(finding), accepts=accepts)
+            quotable[file] = RemaskedLines(quotable[file], mask_line)
     return quotable
 
 
@@ -98,26 +100,6 @@ def _is_about_unknown_key(finding: Finding, lines: Sequence[str]) -> bool:
 def _stated_names(finding: Finding) -> set[str]:
     quotes = [*finding.message.split("`")[1::2], str(finding.data.get("address", ""))]
     return {*quotes, *(part for quote in quotes for part in re.split(r"""[\s./"\[\]]""", quote))}
-
-
-class _ComparedLines(Sequence[str]):
-    """The lines of a file. Each is masked when it is read."""
-
-    def __init__(self, lines: Sequence[str], names: Collection[str], accepts: _Judge) -> None:
-        self._accepts = accepts
-        self._lines, self._names = lines, names
-
-    def __len__(self) -> int:
-        return len(self._lines)
-
-    @overload
-    def __getitem__(self, index: int) -> str: ...
-    @overload
-    def __getitem__(self, index: slice) -> Sequence[str]: ...
-    def __getitem__(self, index: int | slice) -> str | Sequence[str]:
-        if isinstance(index, slice):
-            return [harmless_parts(line, self._names, self._accepts) for line in self._lines[index]]
-        return harmless_parts(self._lines[index], self._names, self._accepts)
 
 
 def harmless_parts(line: str, names: Collection[str] = (), accepts: _Judge = _is_harmless_setting) -> str:

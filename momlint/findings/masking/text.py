@@ -208,11 +208,32 @@ class MaskedLines(Sequence[str]):
         return f"MaskedLines({list(self)!r})"
 
 
+class RemaskedLines(Sequence[str]):
+    """Masked `lines`, each of which `mask_line` masks further when it is read. It must keep the line's length."""
+
+    def __init__(self, lines: Sequence[str], mask_line: Callable[[str], str]) -> None:
+        self.original = unmasked(lines)
+        self._lines = lines
+        self._mask_line = mask_line
+
+    def __len__(self) -> int:
+        return len(self._lines)
+
+    @overload
+    def __getitem__(self, index: int) -> str: ...
+    @overload
+    def __getitem__(self, index: slice) -> Sequence[str]: ...
+    def __getitem__(self, index: int | slice) -> str | Sequence[str]:
+        if isinstance(index, slice):
+            return [*map(self._mask_line, self._lines[index])]
+        return self._mask_line(self._lines[index])
+
+
 def mask_lines(lines: Sequence[str]) -> MaskedLines:
     """Mask the lines of a whole file, given without line ends. Every line keeps its length, so columns stay valid."""
     return lines if isinstance(lines, MaskedLines) else MaskedLines(lines)
 
 
 def unmasked(lines: Sequence[str]) -> Sequence[str]:
-    """Return the original lines behind a result of `mask_lines`. Never use them for output or in a hash."""
-    return lines.original if isinstance(lines, MaskedLines) else lines
+    """Return the original lines behind masked ones. Never use them for output or in a hash."""
+    return lines.original if isinstance(lines, MaskedLines | RemaskedLines) else lines

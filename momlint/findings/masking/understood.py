@@ -1,7 +1,7 @@
 """Shows only the words that momlint has understood, in a file that is not a topology file.
 
 A damaged line or a neutral name hides a password from every pattern, so such a file is masked by default. In
-``farm1 up=hub code=Zx4heron``, an excerpt shows the keys and the two brokers, and prints ``code=********``.
+``farm1 up=hub code=Zx4heron``, an excerpt shows the keys and the two brokers, and prints ``code=***``.
 
 A *word* is a run of letters and digits. It is shown if no pattern takes it for a secret, and it is one of these:
 
@@ -17,12 +17,12 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Collection, Iterable, Iterator, Sequence, Set
-from functools import cache
-from typing import Final, overload
+from functools import cache, partial
+from typing import Final
 
 from momlint.base.spelling import is_near
 from momlint.findings.masking.harmless import is_plain_setting
-from momlint.findings.masking.text import WORD_PATTERN, MaskedLines, mask_lines, words_in
+from momlint.findings.masking.text import WORD_PATTERN, RemaskedLines, mask_lines, words_in
 
 WORD: Final = re.compile(WORD_PATTERN)
 #: A word of this length, such as a QoS or a flag, is too short to be a secret.
@@ -139,29 +139,9 @@ def _is_misspelt_key(key: str) -> bool:
     return any(is_near(unknown[0], known, 1) for known in _known_words())
 
 
-class UnderstoodLines(Sequence[str]):
-    """The lines of a file with only their understood words. Each line keeps its length, and is masked when read."""
-
-    def __init__(self, lines: MaskedLines, harmless: Set[str]) -> None:
-        self._lines = lines
-        self._harmless = harmless
-
-    def __len__(self) -> int:
-        return len(self._lines)
-
-    @overload
-    def __getitem__(self, index: int) -> str: ...
-    @overload
-    def __getitem__(self, index: slice) -> Sequence[str]: ...
-    def __getitem__(self, index: int | slice) -> str | Sequence[str]:
-        if isinstance(index, slice):
-            return [understood_parts(line, self._harmless) for line in self._lines[index]]
-        return understood_parts(self._lines[index], self._harmless)
-
-
 def excerpt_lines(lines: Sequence[str], stated: Collection[str] = ()) -> Sequence[str]:
     """Return what an excerpt may show of a file. `stated` are the masked texts that the output prints beside it."""
     masked = mask_lines(lines)
     if masked.read_words is None:
         return masked
-    return UnderstoodLines(masked, masked.read_words | words_in(stated))
+    return RemaskedLines(masked, partial(understood_parts, harmless=masked.read_words | words_in(stated)))

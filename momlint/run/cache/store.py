@@ -17,7 +17,7 @@ MAX_BYTES, MAX_ENTRIES = 100 * MEGABYTE, 1000
 #: The number is the version of the format. An entry without one may hold rendered Secrets.
 _SUFFIX = ".2.momlint-cache"
 #: The name of an entry of any version, or of a temporary file that a killed run has left.
-_OWN_NAME = r"[0-9a-f]{32}(\.[0-9]+)?\.momlint-cache(\.[0-9]+-[0-9]+\.part)?"
+_OWN_NAME = r"[0-9a-f]{32}(\.[0-9]+)?\.momlint-cache(\.(momlint-[0-9a-f]{8}|[0-9]+-[0-9]+)\.part)?"
 
 
 def default_folder() -> str | None:
@@ -53,10 +53,9 @@ def write_entry(folder: str, key: str, value: object) -> None:
     if len(body) > MAX_BYTES // 2:
         return
     with contextlib.suppress(OSError):
-        with atomic_replacement(os.path.join(folder, key + _SUFFIX)) as temporary:
-            os.chmod(temporary, 0o600)
-            with open(temporary, "wb") as stream:
-                stream.write(_checksum(key, body) + b"\n" + body)
+        with atomic_replacement(os.path.join(folder, key + _SUFFIX)) as stream:
+            os.chmod(stream.name, 0o600)
+            stream.write(_checksum(key, body) + b"\n" + body)
         _evict(folder)
 
 

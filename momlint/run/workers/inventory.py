@@ -34,6 +34,7 @@ from momlint.model.topology.files import is_address
 from momlint.model.topology.masking import masked_topology
 from momlint.model.topology.resolved import LinkFilter
 from momlint.model.units import Unit, first_file
+from momlint.report.placing import with_stated_columns
 from momlint.run.workers.expected import expected_seconds
 from momlint.run.workers.inventory_rows import (
     TABLES,
@@ -186,7 +187,7 @@ def _add_findings(tables: FileTables, report: Report) -> None:
             FindingRow(
                 finding.file,
                 finding.span.start.line,
-                finding.span.start.column,
+                with_stated_columns(finding, report).span.start.column,
                 finding.code,
                 finding.rule,
                 severity=finding.severity.value,

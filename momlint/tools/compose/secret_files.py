@@ -80,9 +80,9 @@ def write_secrets(folder: Folder, update: SecretsUpdate) -> None:
     for parent in dict.fromkeys(map(os.path.dirname, update.written)):
         os.makedirs(folder.located(parent), exist_ok=True)
     for path, content in update.written.items():
-        with atomic_replacement(folder.located(path)) as temporary, open(temporary, "wb") as stream:
+        with atomic_replacement(folder.located(path)) as stream:
             if path.count("/") > 1 and not path.startswith(_MOUNTABLE):
-                os.chmod(temporary, 0o600)
+                os.chmod(stream.name, 0o600)
             stream.write(content)
     folder.open_to_containers([*(f"{SECRETS_FOLDER}/{name}" for name in _ENTRIES), SECRETS_MARK, *update.mountable])
 

@@ -12,8 +12,10 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from momlint.base.access import reason
-from momlint.findings import Finding
+from momlint.findings import Finding, Span
 from momlint.findings.masking import unmasked
+from momlint.findings.masking.lengths import before_masks
+from momlint.findings.masking.text import words_in
 from momlint.findings.masking.understood import excerpt_lines
 from momlint.findings.masking.unread import texts_of
 from momlint.lint import Options
@@ -53,6 +55,14 @@ class FixResult:
     changes: Sequence[tuple[str, str]] = ()
     #: The masked form of each line of the changed files that holds a secret, before or after the fix.
     masked: Mapping[str, str] = field(default_factory=dict)
+    #: The words of the names in the input and in its findings. The context of a patch may show them.
+    harmless: frozenset[str] = frozenset()
+    #: The masked lines of each file before the fix, in which `gone` has its locations.
+    sources: Mapping[str, Sequence[str]] = field(default_factory=dict)
+
+    def stated_span(self, finding: Finding) -> Span:
+        """Return the span that an output states for a fixed finding. It reveals the length of no secret."""
+        return before_masks(excerpt_lines(self.sources.get(finding.file, ()), [*texts_of(finding)]), finding.span)
 
 
 class Fixer:
@@ -142,6 +152,8 @@ class Fixer:
             notes=[*trials.notes, *trials.rejections],
             changes=changes,
             masked=_masked_lines([start, state], [*contents], start.findings),
+            harmless=_harmless_words([start, state], start.findings) if contents else frozenset(),
+            sources=start.sources,
         )
 
     def _verified(self, trials: FixTrials, start: Snapshot, end: Snapshot) -> Snapshot:
@@ -169,8 +181,10 @@ def _results_of(fix: ValueFix) -> list[FixResult]:
     for finding in fix.gone:
         owners.get(key_and_line(finding), results[0]).gone.append(finding)
     masked = _masked_lines([*fix.before, *fix.after], [*fix.contents], fix.gone)
+    harmless = _harmless_words([*fix.before, *fix.after], fix.gone)
+    sources = {file: lines for state in fix.before for file, lines in state.sources.items()}
     for result in results:
-        result.masked = masked
+        result.masked, result.harmless, result.sources = masked, harmless, sources
     return results
 
 
@@ -185,3 +199,11 @@ def _masked_lines(states: Iterable[Snapshot], files: Sequence[str], findings: It
                 if line != shown:
                     masked[line] = shown
     return masked
+
+
+def _harmless_words(states: Iterable[Snapshot], findings: Iterable[Finding]) -> frozenset[str]:
+    """Return the words that readers have taken for names, and those that the findings print."""
+    words = words_in(text for finding in findings for text in texts_of(finding))
+    for state in states:
+        words |= state.opened.harmless_words()
+    return frozenset(words)

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Sequence
 from functools import cached_property
 from typing import TYPE_CHECKING, NamedTuple
 
+from momlint.findings.masking.lengths import before_masks, shortened_line
 from momlint.findings.masking.understood import excerpt_lines
 from momlint.model.opened import gaps, real_location
 from momlint.model.read_names import Understanding
@@ -73,11 +74,22 @@ class OpenedTopology:
 
     def line_at(self, file: str, span: Span) -> SourceLine:
         """Return a line of one of the topology's sources."""
+        text = shortened_line(self._masked_lines(file), span.start.line)
+        return self.quoted(*real_location(self.opened, file, span), text.strip())
+
+    def quoted(self, file: str, span: Span, text: str) -> SourceLine:
+        """Return a location in a real file with its masked `text`. Its span reveals the length of no secret."""
+        return SourceLine(file, before_masks(self._masked_lines(file), span), text)
+
+    def _masked_lines(self, file: str) -> Sequence[str]:
         if file not in self._masked:
-            self._masked[file] = excerpt_lines(self._understanding.masked(file, self.lines_of(file)))
-        lines = self._masked[file]
-        text = lines[span.start.line - 1] if 0 < span.start.line <= len(lines) else ""
-        return SourceLine(*real_location(self.opened, file, span), text.strip())
+            lines = self.lines_of(file) or self._file_lines.get(file, ())
+            self._masked[file] = excerpt_lines(self._understanding.masked(file, lines))
+        return self._masked[file]
+
+    @cached_property
+    def _file_lines(self) -> dict[str, Sequence[str]]:
+        return self.opened.file_lines()
 
     @cached_property
     def _understanding(self) -> Understanding:

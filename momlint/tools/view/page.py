@@ -11,12 +11,14 @@ import hashlib
 import json
 from collections import defaultdict
 from collections.abc import Hashable, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeAlias
 
 from momlint.base import resources
 from momlint.base.escaping import json_printable, printable
 from momlint.base.rendering import template
+from momlint.findings import Span
 from momlint.findings.masking import mask, mask_lines
+from momlint.findings.masking.lengths import shortened_line, shortened_span
 from momlint.findings.masking.understood import excerpt_lines
 from momlint.findings.masking.unread import texts_of
 from momlint.model.facts.forwarding import FORWARDING, LINK_KINDS
@@ -38,6 +40,9 @@ if TYPE_CHECKING:
     from momlint.tools.view.gathering import PageContent
     from momlint.tools.view.results import WorstCase
     from momlint.tools.view.sheets import Sheet
+
+#: For each file and line number, the masked lines from which the page takes that line.
+_Excerpts: TypeAlias = dict[str, dict[int, Sequence[str]]]
 
 #: The maximum number of characters shown of a source line.
 _LONGEST = 400
@@ -119,13 +124,13 @@ def data_of(gathered: PageContent, title: str) -> dict[str, Any]:
     pictures = [masked(picture) for picture in gathered.pictures]
     indices = [Index(picture) for picture in pictures]
     owners = dict(zip(gathered.report.findings, gathered.findings, strict=True))
-    findings = []
+    cases = []
     for finding in by_cause(gathered.report.findings):
-        owner = owners[finding if finding.root_cause is None else finding.repeats[0]]
-        findings.append(_finding(finding, owner, pictures, indices))
+        cases.append((finding, owners[finding if finding.root_cause is None else finding.repeats[0]]))
     topologies = [_topology(picture, name) for picture, name in zip(pictures, gathered.deployment_names, strict=True)]
     _add_coverage(topologies, gathered)
     spots, summary = gathered.places.spots, summary_by_cause(gathered.report)
+    excerpts = _excerpts(gathered.report, spots)
     units = map(gathered.places.unit_of, gathered.topologies)
     return {
         "title": title,
@@ -139,9 +144,9 @@ def data_of(gathered: PageContent, title: str) -> dict[str, Any]:
         "hasEnvironments": all(unit is not None and unit.deployment is not None for unit in units),
         "failures": gathered.report.failures,
         "requirements": _requirements(gathered),
-        "findings": findings,
+        "findings": [_finding(finding, owner, pictures, indices, excerpts) for finding, owner in cases],
         "places": spots,
-        "lines": _lines(gathered.report, spots),
+        "lines": _lines(excerpts),
         "estates": topologies,
     }
 
@@ -326,10 +331,14 @@ def _delivery(delivery: PairDelivery) -> list[object]:
 
 
 def _finding(
-    finding: Finding, owner: int | None, pictures: Sequence[Picture], indices: Sequence[Index]
+    finding: Finding, owner: int | None, pictures: Sequence[Picture], indices: Sequence[Index], excerpts: _Excerpts
 ) -> dict[str, Any]:
     """Convert a finding to JSON data for the page. `owner` is the index of its diagram in `pictures`, or None."""
-    witness, affected, span = finding.witness, finding.affected, finding.span
+    witness, affected = finding.witness, finding.affected
+    # The columns are those of the line that the page shows. It marks no later line of the span.
+    start, end = finding.span
+    on_first_line = Span(start, end if end.line == start.line else start)
+    span = shortened_span(excerpts[finding.file][start.line], on_first_line)
     steps = {(step.file, step.span) for step in finding.steps}
     data: dict[str, Any] = {
         "code": finding.code,
@@ -338,7 +347,7 @@ def _finding(
         "file": finding.file,
         "line": span.start.line,
         "column": span.start.column,
-        "endLine": span.end.line,
+        "endLine": end.line,
         "endColumn": span.end.column,
         "message": finding.message,
         "help": finding.help,
@@ -378,8 +387,8 @@ def _way(way: DrawnPath) -> dict[str, Any]:
     return way._replace(says=mask(way.says))._asdict()
 
 
-def _lines(report: Report, spots: Sequence[tuple[str, int]]) -> dict[str, dict[int, str]]:
-    """Return the lines of brokers, links and findings, by file and number. Other lines could hold secrets."""
+def _excerpts(report: Report, spots: Sequence[tuple[str, int]]) -> _Excerpts:
+    """Select the lines of brokers, links and findings. Other lines could hold secrets."""
     # The texts of the findings that cite each line, by file and number.
     wanted: dict[str, dict[int, list[str]]] = {}
     for finding in by_cause(report.findings):
@@ -388,13 +397,19 @@ def _lines(report: Report, spots: Sequence[tuple[str, int]]) -> dict[str, dict[i
             wanted.setdefault(location.file, {}).setdefault(location.span.start.line, []).extend(texts_of(finding))
     for file, line in spots:
         wanted.setdefault(file, {}).setdefault(line, [])
-    by_file: dict[str, dict[int, str]] = {}
+    excerpts: _Excerpts = {}
     for file in sorted(wanted):
         text = mask_lines(report.sources.get(file, ()))
+        excerpts[file] = {line: excerpt_lines(text, stated) for line, stated in sorted(wanted[file].items())}
+    return excerpts
+
+
+def _lines(excerpts: _Excerpts) -> dict[str, dict[int, str]]:
+    """Return the text of the lines that the page shows, by file and number."""
+    by_file: dict[str, dict[int, str]] = {}
+    for file, by_line in excerpts.items():
         by_file[file] = {
-            line: excerpt_lines(text, stated)[line - 1][:_LONGEST]
-            for line, stated in sorted(wanted[file].items())
-            if 0 < line <= len(text)
+            line: shortened_line(lines, line)[:_LONGEST] for line, lines in by_line.items() if 0 < line <= len(lines)
         }
     return by_file
 

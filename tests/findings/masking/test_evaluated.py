@@ -34,7 +34,7 @@ def test_no_excerpt_shows_an_evaluated_password(name, tmp_path: Path, monkeypatc
         assert "MOM801" in output
         assert FIRST not in output
         assert SECOND not in output
-    assert "*" * len(FIRST) in output
+    assert "***" in output
 
 
 @pytest.mark.parametrize(

@@ -137,7 +137,7 @@ def test_no_output_shows_a_variable_beside_the_fault(tmp_path, monkeypatch):
     bus = '{image: "nats:2.10", environment: {PIN: marrow}}'
     topology = "momlint: 1\ndeployment: .\ntopics: {sales: {publishers: [{client: till}], subscribers: [bus]}}\n"
     write({"compose.yaml": f"services:\n  bus: {bus}\n  till: {till}\n", "topology.yaml": topology})
-    assert f'"{URL}", PIN: ******' in run("check", ".")[1]
+    assert f'"{URL}", PIN: ***' in run("check", ".")[1]
     question = "--from", "till", "--to", "bus", "--topic", "sales", "--format", "json"
     commands = [("check", "--format", name) for name in FORMATS]
     for command in [*commands, ("inspect",), ("view",), ("why", *question), ("trace", *question)]:

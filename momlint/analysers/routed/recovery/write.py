@@ -6,11 +6,12 @@ A row names either the colours in which it applies or, under ``except``, those i
 
 from __future__ import annotations
 
+import io
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cache
 from itertools import pairwise
-from typing import TYPE_CHECKING, Literal
+from typing import TYPE_CHECKING, BinaryIO, Literal
 
 import numpy as np
 from numpy.typing import NDArray
@@ -125,11 +126,11 @@ def write_recovery(
         check_parquet(path)
     by_exception = uses_except(table, form)
     try:
-        with atomic_replacement(path) as temporary:
+        with atomic_replacement(path) as stream:
             if ending == "csv":
-                _write_csv(temporary, table, brokers, colours, by_exception)
+                _write_csv(stream, table, brokers, colours, by_exception)
             else:
-                _write_parquet(temporary, table, brokers, colours, by_exception)
+                _write_parquet(stream, table, brokers, colours, by_exception)
     except OSError as error:
         raise UsageError(f"{path}: the tables cannot be written: {error.strerror or error}") from error
 
@@ -147,7 +148,7 @@ def _version_columns(table: RecoveryTable, brokers: Sequence[str]) -> list[str]:
 
 
 def _write_csv(
-    path: str, table: RecoveryTable, brokers: Sequence[str], colours: Sequence[str], by_exception: bool
+    stream: BinaryIO, table: RecoveryTable, brokers: Sequence[str], colours: Sequence[str], by_exception: bool
 ) -> None:
     """Write one CSV record per row of the table. Raise `UsageError` if two broker names give the same cell."""
     import csv
@@ -158,8 +159,8 @@ def _write_csv(
         raise UsageError("two broker names differ only in quotes; rename one, or write .yaml or .parquet")
     cells.append(DEFAULT)
     version = _version_columns(table, brokers)
-    with open(path, "w", encoding="utf-8", newline="") as stream:
-        writer = csv.writer(stream, lineterminator="\n")
+    with io.TextIOWrapper(stream, encoding="utf-8", newline="") as text:
+        writer = csv.writer(text, lineterminator="\n")
         writer.writerow(["broker", "to", "via", "colours", *(["except"] if by_exception else []), *version])
         for rows in _pieces(table, by_exception, _ROWS, _GROUP):
             for broker, to, via, inverted, listed in rows.unpacked(table):
@@ -175,7 +176,7 @@ def _write_csv(
 
 
 def _write_parquet(
-    path: str, table: RecoveryTable, brokers: Sequence[str], colours: Sequence[str], by_exception: bool
+    stream: BinaryIO, table: RecoveryTable, brokers: Sequence[str], colours: Sequence[str], by_exception: bool
 ) -> None:
     import pyarrow as pa
     import pyarrow.parquet as pq
@@ -201,7 +202,12 @@ def _write_parquet(
 
     # Without a stored Arrow schema, readers see plain strings instead of dictionary types.
     with pq.ParquetWriter(
-        path, schema, compression="zstd", store_schema=False, write_statistics=False, dictionary_pagesize_limit=1 << 27
+        stream,
+        schema,
+        compression="zstd",
+        store_schema=False,
+        write_statistics=False,
+        dictionary_pagesize_limit=1 << 27,
     ) as writer:
         for rows in _pieces(table, by_exception, 1 << 20, _GROUP):
             part = slice(rows.first, rows.first + rows.count)
