@@ -20,7 +20,7 @@ from momlint.analysers.lost_clients import ClientLosses
 from momlint.base.phrasing import listed, phrase
 from momlint.findings import Draft, Place, Witness
 from momlint.model.topology.resolved import Topology
-from momlint.model.topology.short_forms.empty_entries import empty_requirement
+from momlint.model.topology.short_forms.empty_entries import needless_fallback
 
 
 class RouteEnd(NamedTuple):
@@ -73,10 +73,10 @@ def separate_entries(topology: Topology) -> dict[Place, Sequence[int]]:
 
 
 def idle_entry(topology: Topology, place: Place, brokers: Iterable[int]) -> Draft:
-    """Return MOM205 for the item at `place`, whose brokers exempt no route."""
+    """Return the note MOM205 for the item at `place`, whose brokers exempt no route."""
     why = phrase("never-cut-off", brokers=listed([topology.brokers[broker].id for broker in brokers]))
-    help_ = "remove this item, or select the brokers of the publishers and subscribers that may be cut off"
-    return empty_requirement(place, "unprotected", why, help_)
+    help_ = "remove this item, because it would hide a later loss of redundancy"
+    return needless_fallback(place, "unprotected", why, help_)
 
 
 def core_cut(topology: Topology, place: Place, words: str, failed: Sequence[str], route: tuple[int, int]) -> Draft:

@@ -16,10 +16,10 @@ def misspells(written: str, meant: str) -> bool:
     if len(written_words) != len(meant_words):
         return False
     differing = [(first, second) for first, second in zip(written_words, meant_words, strict=True) if first != second]
-    return len(differing) == 1 and (is_slip(*differing[0]) or _is_short_slip(*differing[0]))
+    return len(differing) == 1 and (is_slip(*differing[0]) or swaps_or_doubles(*differing[0]))
 
 
-def _is_short_slip(written: str, meant: str) -> bool:
+def swaps_or_doubles(written: str, meant: str) -> bool:
     """Return whether a word swaps or doubles a letter. Other edits turn a short word into a related one."""
     if not re.fullmatch("[a-z]{3,}", meant) or not is_near(written, meant, 1):
         return False

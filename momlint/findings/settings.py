@@ -51,6 +51,13 @@ class Setting(NamedTuple):
     #: With ``--base``: whether the base did not need it.
     is_new: bool = False
 
+    @property
+    def is_met_by_default(self) -> bool:
+        """Return whether it is a minimum that the default meets. Applying it could only lower a limit."""
+        if not (self.is_minimum and self.value.isdecimal() and self.default and self.default.isdecimal()):
+            return False
+        return int(self.value) <= int(self.default)
+
 
 class Acknowledgement(NamedTuple):
     """Says whether the acknowledged messages of some ``durable`` entries survive inside a cluster.

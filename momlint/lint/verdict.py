@@ -70,6 +70,7 @@ def decide(proof: Proof, summary: Summary, findings: Sequence[Finding]) -> Verdi
     else:
         status = Status.NOTHING_TO_PROVE
     assumptions = tuple(_assumptions(proof))
+    to_change = (setting for setting in proof.settings if not setting.is_met_by_default)
     return Verdict(
         status,
         properties,
@@ -80,7 +81,7 @@ def decide(proof: Proof, summary: Summary, findings: Sequence[Finding]) -> Verdi
         unprotected=tuple(sorted(set(proof.unprotected))),
         service_levels=proof.service_levels,
         limits=merged_limits(proof.limits),
-        settings=merged_settings(proof.settings) if status is Status.PROVED else (),
+        settings=merged_settings(to_change) if status is Status.PROVED else (),
         acknowledgements=tuple(sorted(proof.acknowledgements)),
     )
 
@@ -273,6 +274,8 @@ def _assumptions(proof: Proof) -> Iterator[Assumption]:
     of_clients = {condition for client in clients for condition in client.assumed}
     of_clients.update(condition for client in proof.reaching for condition in client.assumed)
     yield from map(Assumption, sorted(of_clients))
+    if any(setting.is_met_by_default for setting in proof.settings):
+        yield Assumption("default-limits")
     if proof.healing:
         yield Assumption("after-failure-heal")
     if proof.keeping:

@@ -261,6 +261,10 @@ _OF_DURABILITY: Final = {
     "backlog-limits": Wording(
         "Each queue keeps as much as the `backlog` of its link states", "The sums rely on those limits"
     ),
+    "default-limits": Wording(
+        "No queue limit or retention is below its default",
+        "The defaults are enough for `max_outage`, so `You must set` omits them",
+    ),
     "orderly-restart": Wording(
         "Each broker that saves its messages only at intervals gets time to shut down",
         "A crash or a kill loses the messages since the last save",

@@ -39,6 +39,8 @@ class _ProductWords(NamedTuple):
     #: Where the limits of a backlog go, for a link and for any other scope.
     link_limits: str = ""
     other_limits: str = ""
+    #: Whether a queue or a stream keeps everything unless it gets a limit.
+    has_no_default_limits: bool = False
 
 
 #: A setting without a product belongs to MQTT itself.
@@ -68,6 +70,7 @@ _PRODUCT_WORDS: Final = {
             ),
             "sources.filter_subject": "in an item of its own, from nats-server 2.10",
         },
+        has_no_default_limits=True,
     ),
     "rabbitmq": _ProductWords(
         absent="unset",
@@ -89,6 +92,7 @@ _PRODUCT_WORDS: Final = {
         },
         link_limits="in a policy for the link's queue at its sender",
         other_limits="in a policy",
+        has_no_default_limits=True,
     ),
 }
 #: The features of `Setting.only_with` that "only with" does not explain.
@@ -155,8 +159,15 @@ def _with_variables(settings: Sequence[Setting], names: Names) -> Iterator[_Line
 
 def _value_counts(lines: Sequence[_Line]) -> Counter[tuple[str, str]]:
     """Count the different values of each kind and name."""
-    different = {_as_old(_anywhere(line.setting)) for line in lines}
+    different = {_as_old(_anywhere(line.setting))._replace(name=_own_name(line.setting)) for line in lines}
     return Counter((setting.where.kind, setting.name) for setting in different)
+
+
+def _own_name(setting: Setting) -> str:
+    """Return the name of a setting without its flow, as ``topics`` for ``east->west.topics``."""
+    if setting.where.kind == "mirror" and "->" in setting.name:
+        return setting.name.partition("->")[2].partition(".")[2]
+    return setting.name
 
 
 def _with_unions(lines: Sequence[_Line]) -> Iterator[_Line]:
@@ -172,7 +183,7 @@ def _with_unions(lines: Sequence[_Line]) -> Iterator[_Line]:
         if (
             len(records) <= _MOST_LINES
             or _has_variables(setting.where.at)
-            or values[setting.where.kind, setting.name] > 1
+            or values[setting.where.kind, _own_name(setting)] > 1
         ):
             yield line
         elif setting is records[0]:
@@ -185,8 +196,8 @@ def _with_examples(lines: Sequence[_Line]) -> list[_Line]:
     groups: dict[Hashable, list[_Line]] = defaultdict(list)
     for line in lines:
         setting = line.setting
-        has_few_values = values[setting.where.kind, setting.name] <= _MOST_LINES
-        groups[setting.where.kind, setting.name, setting.is_new, setting.value if has_few_values else None].append(line)
+        key = setting.where.kind, _own_name(setting)
+        groups[key, setting.is_new, setting.value if values[key] <= _MOST_LINES else None].append(line)
     further: dict[_Line, int] = {}
     for first, *others in groups.values():
         if len(others) >= _MOST_DIFFERENT_LINES:
@@ -314,4 +325,6 @@ def _remarks(setting: Setting) -> list[str]:
         remarks.append(f"the default{since}")
     elif setting.default is not None:
         remarks.append(f"the default is {setting.default}{since}")
+    elif setting.is_minimum and setting.condition == "backlog-limits" and _words_for(setting).has_no_default_limits:
+        remarks.append("or no limit, which is the default")
     return remarks

@@ -23,9 +23,10 @@ why: >-
   A topic, budget, `tolerate` item or `takeover` entry that selects nothing holds in every network. So does a key
   without a value, a specification whose premise no message meets, and a custom rule with a misspelt tag. Each would
   pass even if the property that you mean were broken, so momlint withholds the proof. A list of filters that only
-  denies passes nothing, although the deny lists of products pass all other topics. An item of `unprotected` that
-  exempts no route would hide a later loss of redundancy. `durable` checks nothing if its route crosses no link, and
-  the entry has no `max_outage`, no tolerated restart and no tolerated loss of a replica.
+  denies passes nothing, although the deny lists of products pass all other topics. `durable` checks nothing if its route
+  crosses no link, and the entry has no `max_outage`, no tolerated restart and no tolerated loss of a replica.
+  A design that is safer than it says gets only a note, and keeps its proof. That covers an item of `unprotected` that
+  exempts no route, and the `takeover` of a cluster that survives every declared failure.
 remedy: >-
   Correct the selectors, so that the entry has a route between two brokers, a forbidden broker, a failure or a
   failover target. Give each key a value, and end a list of denials with a filter for the other topics. Remove an entry

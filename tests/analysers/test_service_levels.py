@@ -206,7 +206,8 @@ failures:
   unprotected: [shop, spare]
 """
     assert check_text(text).verdict.status is Status.PROVED
-    assert problems(check_text(text.replace("unprotected: [", "unprotected: [lab, "))) == [("MOM205", 9)]
+    findings = check_text(text.replace("unprotected: [", "unprotected: [lab, ")).findings
+    assert [finding.span.start.line for finding in findings if finding.code == "MOM205"] == [9]
 
 
 @both_kinds

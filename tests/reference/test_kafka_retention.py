@@ -40,7 +40,7 @@ def test_each_topic_keeps_what_its_links_state_and_its_routes_need(seed):
     waits = reference.waits(document)
     assert waits
     for topic, seconds in waits.items():
-        if topic in stated:
-            assert retention.get(topic, reference.DEFAULT) == max(stated[topic], seconds), topic
-        else:
-            assert retention.get(topic, reference.DEFAULT) >= seconds, topic
+        kept, needed = retention.get(topic, reference.DEFAULT), max(stated.get(topic, 0), seconds)
+        assert kept >= needed, topic
+        if topic in stated and needed > reference.DEFAULT:
+            assert kept == needed, topic

@@ -12,7 +12,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from functools import cache, cached_property, partial
-from typing import Final
 
 from momlint.analysers.bridged.matching.patterns import Constrained, Constraint, begins, exactly, whole
 from momlint.analysers.bridged.model.form import ArcFilter, BridgedNetwork, Need
@@ -22,7 +21,8 @@ from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.usage import FilterUsage
 from momlint.base.phrasing import listed, phrase
 from momlint.findings import Draft, Place, RelatedDraft
-from momlint.model.facts.syntaxes import SYNTAXES, Syntax
+from momlint.model.facts.syntaxes import SYNTAXES
+from momlint.model.topology.foreign_filters import foreign_signs
 
 
 def dead_filters(
@@ -236,27 +236,6 @@ class _TakeoverUsage:
         return FilterUsage(outcomes) if outcomes.whole else None
 
 
-#: The wildcards of all syntaxes with levels.
-_SIGNS: Final[tuple[str, ...]] = ("*", "#", "+", ">")
-
-
-def _foreign_signs(text: str, syntax: Syntax) -> list[str]:
-    """Return the wildcards and separators in a filter that belong to another protocol."""
-    facts = SYNTAXES[syntax]
-    if not facts.has_levels:
-        return []
-    words = facts.split(text)
-    wrong: list[str] = [sign for sign in _SIGNS if sign in words and sign not in facts.wildcards]
-    if facts.separator in text:
-        return wrong
-    # A filter such as `a/b` or `a.*` has another separator, and lacks the separator of its own protocol.
-    if "/" in text:
-        wrong.append("/")
-    if "." in text and any(word in _SIGNS for word in text.split(".")):
-        wrong.append(".")
-    return wrong
-
-
 def other_syntax(net: BridgedNetwork) -> Iterator[Draft]:
     """Yield MOM806 for filters that use a wildcard or separator from another protocol."""
     topology = net.topology
@@ -276,7 +255,7 @@ def other_syntax(net: BridgedNetwork) -> Iterator[Draft]:
 
         for spec, formula in valid_specs(topology):
             written += [(text, topology.syntax, spec.place) for text in filters_in([formula])]
-    foreign = {key: wrong for key in {use[:2] for use in written} if (wrong := _foreign_signs(*key))}
+    foreign = {key: wrong for key in {use[:2] for use in written} if (wrong := foreign_signs(*key))}
     if not foreign:
         return
     for text, syntax, place in dict.fromkeys(use for use in written if use[:2] in foreign):

@@ -33,6 +33,7 @@ from momlint.analysers.temporal.formula import (
 from momlint.analysers.temporal.syntax import Binary, ConstantNode, FormulaError, NameNode, Node, SetNode, Unary
 from momlint.analysers.temporal.vocabulary import NORMAL, SpecVocabulary
 from momlint.base.phrasing import phrase
+from momlint.model.topology.invalid_filters import filter_mistake
 from momlint.model.topology.validation.nearest import did_you_mean
 
 #: The model that a formula refers to: a message's path (overlay) or client failover (takeover).
@@ -312,6 +313,8 @@ class _Resolver:
             if left.kind == "topic" and self.names.bridged:
                 if not right.node.text:
                     raise _error(right.node, phrase("empty-spec-filter"))
+                if mistake := filter_mistake(right.node.text, self.names.syntax):
+                    raise _error(right.node, mistake.message)
                 return TopicMatches(right.node.text)
             if left.kind == "colour":
                 return self.in_colour(right.node, node)

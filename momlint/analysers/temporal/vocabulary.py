@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
+from momlint.model.facts.syntaxes import Syntax
 from momlint.model.topology.resolved import Colour, Topology
 from momlint.model.topology.takeover import Role, Takeovers, targets_of
 
@@ -50,6 +51,7 @@ class SpecVocabulary:
     addresses: tuple[str | None, ...] = ()
     title: str = ""
     bridged: bool = False
+    syntax: Syntax = "mqtt"
     internal: frozenset[int] = frozenset()
     intact: frozenset[int] = frozenset()
     #: The messages that the formulas of the path model do not cover.
@@ -91,6 +93,7 @@ def names_of(topology: Topology) -> SpecVocabulary:
         addresses=tuple(broker.address for broker in topology.brokers),
         title=topology.name,
         bridged=topology.protocol == "relay",
+        syntax=topology.syntax,
         internal=frozenset(number for number, broker in enumerate(topology.brokers) if broker.part_of is not None),
         intact=_intact_colours(topology),
     )

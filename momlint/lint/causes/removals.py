@@ -1,6 +1,7 @@
-"""Tries the repair that a loop or a duplicate carries against the tolerated failures, the colours and the budgets.
+"""Tries the repair that a loop or a duplicate carries against the requirements that go beyond delivery.
 
-The search for that repair keeps every delivery of normal operation. It does not know that ``tolerate`` needs a link.
+The search for that repair keeps every delivery of normal operation. Only a whole check shows whether ``tolerate``,
+``durable``, a budget, a specification or a custom rule needs a link.
 """
 
 from __future__ import annotations
@@ -9,12 +10,14 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from momlint.analysers.answers import has_budget
 from momlint.base.phrasing import joined
-from momlint.findings import Finding, RepairEdit, plainest_first
+from momlint.findings import Finding, RepairEdit, Severity, plainest_first
 from momlint.findings.root_causes import RootCause
 from momlint.lint.causes.replays import EditChecks
 from momlint.lint.trials.comparison import Comparison
 from momlint.lint.trials.outcome import Outcome
+from momlint.model.facts.forwarding import implements_key
 
 if TYPE_CHECKING:
     from momlint.model.topology.resolved import Link, Topology
@@ -41,10 +44,10 @@ class Removal:
         return bool(self._edits)
 
     def is_safe(self) -> bool:
-        """Return whether the repairs break no requirement. Only failures, budgets and specifications need a check."""
+        """Return whether the repairs break no requirement. Delivery in normal operation needs no check."""
         topology = self._topology
-        has_budget = any(topic.has_latency_budget or topic.max_hops is not None for topic in topology.topics)
-        if not (topology.tolerate or topology.colours_declared or topology.specs or has_budget):
+        asks_more = any(has_budget(topic) or topic.durable for topic in topology.topics) or self._checks.has_policies
+        if not (topology.tolerate or topology.colours_declared or topology.specs or asks_more):
             return True
         if self.after is None:
             links = [_edited(link, self._edits, topology) for link in topology.links]
@@ -55,12 +58,13 @@ class Removal:
         """Return a requirement that fails only after the repairs."""
         assert self.after is not None
         new = self.after.compared_with(self._before).added
-        broken = [finding for finding in new if finding.meaning.affects_verdict and finding.code != "MOM805"]
+        broken = [finding for finding in new if _breaks_requirement(finding)]
         return next(iter(plainest_first(finding for finding in broken if not finding.meaning.is_about_repeats)), None)
 
     def _missing_key(self) -> str:
         """Return a further clause for a help if only some links have ``deduplicated``."""
-        if len({bool(link.deduplicated) for link in self._topology.links}) < 2:
+        is_mixed = len({bool(link.deduplicated) for link in self._topology.links}) > 1
+        if not (is_mixed and implements_key(self._topology.product, "deduplicated")):
             return ""
         return "; only some links have `deduplicated: true`, so check whether the others lack it"
 
@@ -85,6 +89,11 @@ class Removal:
                 cause = RootCause(None, f"{_instructions(self._edits)}; that breaks no requirement")
                 changed |= {index: replace(changed.get(index, findings[index]), root_cause=cause) for index in gone}
         return changed
+
+
+def _breaks_requirement(finding: Finding) -> bool:
+    """Return whether a new finding loses a proof. That of a custom rule is an error, but leaves the verdict."""
+    return finding.severity is Severity.ERROR or (finding.meaning.affects_verdict and finding.code != "MOM805")
 
 
 def _instructions(edits: Sequence[RepairEdit]) -> str:

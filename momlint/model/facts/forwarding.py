@@ -60,8 +60,27 @@ class Forwarding(NamedTuple):
     prefixes_copies: bool = False
     #: The file in ``examples/designs/`` that ``init --product`` writes.
     starter: str | None = None
+    #: Those of the `FORWARDING_KEYS` that the files of every link can implement.
+    link_keys: tuple[str, ...] = ()
+    #: Whether a link can add a prefix to any topic, or remove one.
+    renames_topics: bool = False
+    #: The end of a link that dials in the written files, by the link's ``kind``. Only the other can have standbys.
+    diallers: Mapping[str | None, Literal["tail", "head"]] = {}
 
 
+#: The keys of a link that change how it forwards. Without the product's support, they describe another program.
+FORWARDING_KEYS: Final = (
+    "forgets",
+    "deduplicated",
+    "choice",
+    "echo",
+    "unguarded",
+    "max_hops",
+    "counter",
+    "demand_hops",
+    "per_subscription",
+    "syntax",
+)
 FEDERATION_HOPS: Final = 1
 MOSQUITTO_COPIES_SINCE: Final = (2, 1)
 #: Add a product only if real brokers confirm its row. Qpid's use of uplinks and its limit follow its source.
@@ -77,6 +96,7 @@ FORWARDING: Final[Mapping[str, Forwarding]] = {
         prefers_renaming=True,
         copies_per_filter_since=MOSQUITTO_COPIES_SINCE,
         starter="mosquitto.yaml",
+        renames_topics=True,
     ),
     "nats": Forwarding(
         "relay",
@@ -108,6 +128,8 @@ FORWARDING: Final[Mapping[str, Forwarding]] = {
         has_bindings=True,
         has_publisher_confirms=True,
         starter="rabbitmq-zones.yaml",
+        link_keys=("max_hops", "unguarded"),
+        diallers={None: "head", "federation": "head", "shovel": "tail"},
     ),
     "zenoh": Forwarding(
         "shortest-path", "mqtt", {}, uplinks="one", has_key_expressions=True, has_peers=True, has_edge_links=False
@@ -202,6 +224,16 @@ def takes_key(kind_name: str | None, product: str | None, key: str) -> bool:
     """Return whether a bridged link can have a key. Validation rejects any other key, so no help may ask for one."""
     kind = kind_of(kind_name, product)
     return kind is None or key in kind.keys
+
+
+def implements_key(product: str | None, key: str) -> bool:
+    """Return whether a product can implement a key of a link, a filter or a broker. No help may add any other."""
+    if product not in PLANNED_PRODUCTS:
+        return True
+    forwarding = forwarding_of(product)
+    if key in ("strip", "add", "to"):
+        return forwarding.renames_topics
+    return key in forwarding.link_keys or key not in (*FORWARDING_KEYS, "transit", "guard", "prefix")
 
 
 def is_deployed(product: str, readers: Collection[str]) -> bool:

@@ -14,7 +14,7 @@ from momlint.findings import Affected, Draft, Place
 from momlint.model.topology.membership import declared_members
 from momlint.model.topology.resolved import Topic, Topology
 from momlint.model.topology.service_levels import service_levels
-from momlint.model.topology.short_forms.empty_entries import empty_requirement
+from momlint.model.topology.short_forms.empty_entries import empty_requirement, needless_fallback
 from momlint.model.topology.short_forms.origins import Origins
 from momlint.model.topology.tolerated import ToleratedCase
 
@@ -189,10 +189,13 @@ def _empty_takeover(topology: Topology, may_lose: Callable[[int], bool]) -> Iter
         return  # The scenarios may come from `plan`, for links alone.
     if failing.isdisjoint(topology.takeover_places) and not any(colour.incomplete for colour in topology.colours):
         help_ = "let one of its brokers fail in `tolerate` or in a scenario, or remove `takeover`"
+        report = empty_requirement
         if not clusters.keys().isdisjoint(topology.takeover_places):
+            if topology.may_lose_brokers or topology.colours_declared:
+                report = needless_fallback  # The clusters outlast the failures, as further members let them.
             help_ = (
                 "clients move only when a whole cluster is down, and `brokers` counts single brokers: fail the whole "
                 "cluster in a scenario or with `sites: 1`, or remove `takeover`"
             )
         place = topology.section_places["failures.takeover"]
-        yield empty_requirement(place, "takeover", phrase("takeover-never-applies"), help_)
+        yield report(place, "takeover", phrase("takeover-never-applies"), help_)

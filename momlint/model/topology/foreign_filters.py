@@ -1,4 +1,4 @@
-"""Rewrites a topic filter that is written for another product, such as ``plant/#`` for NATS or ``.*`` for Kafka."""
+"""Finds and rewrites a filter that is written for another product, such as ``plant/#`` for NATS or ``.*`` for Kafka."""
 
 from __future__ import annotations
 
@@ -12,6 +12,25 @@ from momlint.model.facts.syntaxes import SYNTAXES, Syntax
 #: The parts of a regular expression that a Kafka filter can state too.
 _GLOBS: Final = {r"\.": ".", ".*": "*", ".+": "?*"}
 _GLOB_SIGNS: Final = frozenset(ALPHABET + "*?")
+#: The wildcards of all syntaxes with levels.
+_SIGNS: Final[tuple[str, ...]] = ("*", "#", "+", ">")
+
+
+def foreign_signs(text: str, syntax: Syntax) -> list[str]:
+    """Return the wildcards and separators in a filter that belong to another protocol."""
+    facts = SYNTAXES[syntax]
+    if not facts.has_levels:
+        return []
+    words = facts.split(text)
+    wrong: list[str] = [sign for sign in _SIGNS if sign in words and sign not in facts.wildcards]
+    if facts.separator in text:
+        return wrong
+    # A filter such as `a/b` or `a.*` has another separator, and lacks the separator of its own protocol.
+    if "/" in text:
+        wrong.append("/")
+    if "." in text and any(word in _SIGNS for word in text.split(".")):
+        wrong.append(".")
+    return wrong
 
 
 def fitting_forms(text: str, syntax: Syntax) -> Iterator[str]:

@@ -165,6 +165,7 @@ class LoadedTopology:
                 related.append(Related(other_file, other_span, other.message))
         if entry := self.entry_of_row(draft.place):
             related.append(entry)
+        severity = Severity.WARNING if draft.warned else None
         return Problem(
             draft.code,
             span,
@@ -174,7 +175,7 @@ class LoadedTopology:
             file=file,
             label=_printable(draft.label),
             data=draft.data,
-            severity=Severity.WARNING if draft.warned else None,
+            severity=Severity.NOTE if draft.noted else severity,
             kind=draft.kind,
             shared_entry=self.shared_entry(draft.place),
         )

@@ -365,3 +365,46 @@ def test_a_kafka_consumer_starts_at_the_first_record_if_new_partitions_may_appea
     report = momlint.check_text(f"momlint: 1\nrouting: {{product: kafka}}\nbrokers: [hub]\ntopics:\n  {entry}\n")
     assert report.verdict.status == "proved"
     assert ("auto.offset.reset" in {setting.name for setting in report.verdict.settings}) == is_listed
+
+
+SHORT_OUTAGE = "durable: true, rate: 1/s, max_outage: 10min"
+
+
+@pytest.mark.parametrize("product", ["kafka", "mosquitto"])
+def test_no_limit_is_listed_below_its_default(product: str) -> None:
+    """Ten minutes need 600 messages. Kafka keeps seven days, and Mosquitto 1,000 messages."""
+    entry = f"t: {{publishers: [a], subscribers: [a], {SHORT_OUTAGE}}}"
+    report = check(f"routing: {{product: {product}}}\nbrokers: [a]\ntopics:\n  {entry}\n")
+    assert report.verdict.status == "proved"
+    assert not [setting for setting in report.verdict.settings if setting.condition == "backlog-limits"]
+    assert "default-limits" in dict(report.verdict.assumptions)
+
+
+def test_a_mirror_is_listed_if_it_would_start_with_the_shorter_retention_of_its_source() -> None:
+    report = check("""\
+routing: {product: kafka}
+brokers: [a, b, c]
+links: [{from: a, to: b, backlog: {max_age: 1d}}, {from: b, to: c, backlog: {max_age: 3d}}]
+topics:
+  t: {publishers: [a], subscribers: [c], arrives_as: b.a.t, durable: true, max_outage: 1h}
+""")
+    assert lines_of(report, "topic") == {"topic a.t at b: retention.ms=259200000"}
+
+
+@pytest.mark.parametrize("brokers", ["[a, b, c]", '{"{n}": {for_each: {n: [a, b, c]}}}'])
+@pytest.mark.parametrize("count", [1, 12])
+def test_each_filter_of_a_flow_is_listed_as_its_regular_expression(brokers: str, count: int) -> None:
+    """No required route uses the flow to `c`, but MirrorMaker would read its filter as one for `logs-private` too."""
+    filters = [f"t{number}.*" for number in range(count)]
+    report = check(f"""\
+routing: {{product: kafka}}
+brokers: {brokers}
+links:
+  - {{from: a, to: b, kind: identity, topics: {json.dumps(filters)}}}
+  - {{from: a, to: c, topics: ["logs.*"]}}
+topics:
+  t0.x: {{publishers: [a], subscribers: [b]}}
+  logs-private: {{publishers: [a], never: [c]}}
+""")
+    listed = {setting.name: setting.value.split(",") for setting in report.verdict.settings}
+    assert listed == {"a->b.topics": [f"t{number}[.].*" for number in range(count)], "a->c.topics": ["logs[.].*"]}

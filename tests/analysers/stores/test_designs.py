@@ -82,7 +82,7 @@ RESULTS = {
     ),
     "failover": (design(*TWO_REGIONS, failures=FAILOVER), "proved"),
     "target lost too": (design(*TWO_REGIONS, failures=FAILOVER.replace("1", "2")), "MOM409"),
-    "idle takeover": (design(*TWO_REGIONS, failures=FAILOVER.replace("sites", "brokers")), "MOM205"),
+    "idle takeover": (design(*TWO_REGIONS, failures=FAILOVER.replace("sites", "brokers")), "proved"),
     "idle standby may stop": (
         design(cluster("main", "aaa"), cluster("west", "bbc"), failures=ZONE + ", takeover: {main: [west]}"),
         "proved",

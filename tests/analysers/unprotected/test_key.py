@@ -54,8 +54,6 @@ def test_the_help_for_one_uplink_mentions_the_key(text):
 @pytest.mark.parametrize(
     ("value", "code"),
     [
-        ("[kiosk, shop]", "MOM205"),
-        ("[kiosk, west]", "MOM205"),
         ("[kiosc]", "MOM104"),
         ('["till-*"]', "MOM104"),
         ("kiosk", "MOM102"),
@@ -65,6 +63,14 @@ def test_the_help_for_one_uplink_mentions_the_key(text):
 def test_a_mistake_gets_one_finding(text, value, code):
     [finding] = problems(text.replace(KEY, f"  unprotected: {value}\n"))
     assert (finding.code, finding.span.start.line) == (code, text.count("\n"))
+
+
+@in_both
+@pytest.mark.parametrize("broker", ["shop", "west"])
+def test_a_needless_item_gets_a_note_and_the_proof_stands(text, broker):
+    report = momlint.check_text(text.replace(KEY, f"  unprotected: [kiosk, {broker}]\n"), "topology.yaml")
+    [note] = [finding for finding in report.findings if finding.code == "MOM205"]
+    assert (note.severity, note.span.start.line, report.verdict.status) == ("note", text.count("\n"), "proved")
 
 
 @in_both

@@ -49,8 +49,8 @@ class _Advice(NamedTuple):
         for number in (step.arc for path in fault.paths for step in path):
             if (arc := self.changed.get(number)) is not None:
                 link, standby = _describe_move(self.normal, number, arc)
-                help_ = f"remove the standby `{standby}` from `{link}`, or narrow a filter on the path"
-                return replace(draft, help=help_)
+                removal = f"remove the standby `{standby}` from `{link}`, if no topic needs it"
+                return replace(draft, help=f"narrow a filter on the path; or {removal}")
         return draft
 
 

@@ -73,4 +73,5 @@ def _may_leak(
 
 def _with_advice(draft: Draft) -> Draft:
     standby, connection = draft.data["standby"], draft.data["connection"]
-    return replace(draft, help=f"remove the standby `{standby}` from `{connection}`, or {draft.help}")
+    removal = f"remove the standby `{standby}` from `{connection}`, if no topic needs it"
+    return replace(draft, help=f"{draft.help}; or {removal}")

@@ -104,9 +104,10 @@ class Adviser:
         # Leave half of the budget for later findings.
         repair = search.run(self._budget // 2, mesh_limits(self._loaded, self._outcomes.net, arcs))
         choices = [] if repair else search.choices(min(self._budget // 2, _EXTRA_BUDGET))
+        risk = search.risk(repair, min(self._budget // 2, _EXTRA_BUDGET)) if repair else None
         self._budget -= search.spent
         if repair:
-            return self._with_repair(draft, fault, repair)
+            return self._with_repair(draft, fault, repair, risk)
         if draft.code == "MOM801" and search.is_exhaustive:
             choices = self._loop_only_choices(fault) or choices
         verdict = "no safe fix was found" + ("" if search.is_exhaustive else " within the search limit")
@@ -153,8 +154,11 @@ class Adviser:
             texts.append(f"make {counted(len(edits) - _MAX_LISTED, 'more edit')} (see `momlint fix --diff`)")
         return joined([*dict.fromkeys(texts)])
 
-    def _with_repair(self, draft: Draft, fault: ForwardingFault, repair: _Edits) -> Draft:
-        """Describe a repair in the help line, and move the finding to a link that the repair changes."""
+    def _with_repair(self, draft: Draft, fault: ForwardingFault, repair: _Edits, risk: str | None) -> Draft:
+        """Describe a repair in the help line, and move the finding to a link that the repair changes.
+
+        A repair with a `risk` follows the finding's own help. ``fix`` checks the whole input before it applies one.
+        """
         net = self._outcomes.net
         steps = [fault.anchor, *(step for path in fault.paths for step in path)]
         others = (fault.anchor._replace(arc=arc, entry=n) for edit in repair for arc, n in sorted(edit.removed))
@@ -168,9 +172,10 @@ class Adviser:
         if net.topology.colours_declared or net.topology.tolerate is not None:
             guarantee += " in normal operation, but perhaps not if a broker or link fails"
         unless = ", unless you need the redundancy" if draft.code == "MOM802" else ""
-        draft = replace(
-            draft, help=f"{self._instructions(ordered)}{unless}; {guarantee}", repair=Repair(self._loaded.index, edits)
-        )
+        help_ = f"{self._instructions(ordered)}{unless}; {guarantee}"
+        if risk is not None:
+            help_ = f"{draft.help}; do not just {self._instructions(ordered)}, because {risk}"
+        draft = replace(draft, help=help_, repair=Repair(self._loaded.index, edits))
         arc = net.arcs[step.arc]
         place = arc.entries[step.entry].place
         edit_location = self._loaded.locate(place)
@@ -249,6 +254,16 @@ class _Search:
             if len(best) > 1:
                 best = sorted(best, key=lambda edits: self._safety.rerouted(self._safety.apply(edits)))
         return best[0] if best else ()
+
+    def risk(self, repair: _Edits, budget: int) -> str | None:
+        """Return how a repair may break a requirement, if the budget shows that. A standby keeps the redundancy."""
+        self._allow(budget)
+        if any(edit.edit.act == "join" for edit in repair):
+            return None
+        try:
+            return self._safety.risk(self._safety.apply(repair))
+        except TooLarge:
+            return None
 
     def choices(self, budget: int) -> list[str]:
         """Describe the smallest edit to each connection of the fault, with its drawback."""

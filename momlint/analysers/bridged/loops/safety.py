@@ -6,15 +6,19 @@ edit is safe if each delivery still has a path, and a path with the same guarant
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from itertools import chain
 from typing import NamedTuple
 
+from momlint.analysers.answers import has_budget
 from momlint.analysers.bridged.choices.guarantees import uncertain_spots
 from momlint.analysers.bridged.loops.edits import Filter, LinkEdit, LinkEdits
 from momlint.analysers.bridged.loops.traffic import PreservedTraffic, TrafficIndex
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import BridgedNetwork, net_of
+from momlint.analysers.bridged.model.scenarios import Scenario, colours_of, tolerated
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.search.classes import Rewritten, TopicClass
 from momlint.analysers.bridged.search.graph import ClassOutcome, Copy, Guards, compute_outcome, sends
@@ -24,6 +28,7 @@ from momlint.model.facts.link_traits import QUEUES, STANDBY
 
 #: The guarantee of a link without unknown settings. A repair must not move traffic to a link that lacks it.
 _MODELLED = "their only fully checked path"
+_DURABLE = "their only `durable` path"
 #: The fixed cost of one search, in message states.
 _OVERHEAD = 4
 
@@ -77,9 +82,12 @@ class Safety:
     def _list_guarantees(self) -> Iterator[tuple[Filter, frozenset[str]]]:
         """Yield the guarantees of each filter that does not deny, keyed by (arc number, position in the arc)."""
         net = self._net
+        needs_durable_links = any(topic.durable for topic in net.topology.topics)
         for number, (arc, traits) in enumerate(zip(net.arcs, self._edits.traits, strict=True)):
             shared = set() if traits and traits.unmodelled else {_MODELLED}
             link = net.topology.links[arc.link]
+            if traits is None and link.durable and needs_durable_links:
+                shared.add(_DURABLE)
             for code, link_ids in self._faulty_links.items():
                 if link.id not in link_ids:
                     shared.add(f"their only path without {code}")
@@ -179,6 +187,42 @@ class Safety:
                     return f"`{names[broker]}` would receive {subject} only under some choices at run time"
         return None
 
+    def risk(self, edited: Edited) -> str | None:
+        """Return how safe edits may still break a requirement, in a declared failure or by a longer path, or None.
+
+        It ignores standbys and failover targets, so it can report a risk that a whole check would rule out.
+        """
+        topology = self._net.topology
+        if any(map(has_budget, topology.topics)) and self.rerouted(edited):
+            return "a longer path may then exceed a budget"
+        if not (topology.tolerate or topology.colours_declared):
+            return None
+        subscribers_of: dict[int, set[int]] = defaultdict(set)
+        for requirement in self._outcomes.listed.required:
+            subscribers = {subscriber.broker for subscriber in requirement.subscribers} - topology.unprotected
+            for publisher in set(requirement.publishers) - topology.unprotected:
+                subscribers_of[publisher] |= subscribers
+        traffic = [each for each in self.traffic_on(edited.arcs) if each.topic_class.origin in subscribers_of]
+        for scenario in chain(colours_of(self._net), tolerated(self._net)):
+            self.spend(len(scenario.changed))
+            for carried in traffic:
+                if reason := self._loss_in(scenario, edited, carried, subscribers_of[carried.topic_class.origin]):
+                    return reason
+        return None
+
+    def _loss_in(
+        self, scenario: Scenario, edited: Edited, traffic: PreservedTraffic, subscribers: Container[int]
+    ) -> str | None:
+        """Describe a delivery to one of the `subscribers` that only the edits lose in a scenario, or return None."""
+        topic_class, names = traffic.topic_class, self._net.names
+        before = self._distances(Edited(self._net), traffic, frozenset(), scenario.changed)
+        after = self._distances(edited, traffic, frozenset(), scenario.changed)
+        for broker, topic in sorted(before.keys() - after.keys()):
+            if broker in subscribers and self._outcomes.is_subscribed(topic_class, broker, topic):
+                subject = f"`{self._outcomes.name(topic_class, topic)}` from `{names[topic_class.origin]}`"
+                return f"`{names[broker]}` may then miss {subject} if {scenario.words} {scenario.verb}"
+        return None
+
     def rerouted(self, edited: Edited) -> int:
         """Count the deliveries whose shortest path changes in length."""
         count = 0
@@ -190,8 +234,10 @@ class Safety:
     def _is_needed(self, topic_class: TopicClass, broker: int, topic: Rewritten) -> bool:
         return self._net.topology.brokers[broker].external or self._outcomes.is_subscribed(topic_class, broker, topic)
 
-    def _distances(self, edited: Edited, traffic: PreservedTraffic, required: frozenset[str]) -> dict[BrokerTopic, int]:
-        """Return the fewest hops to each delivery, over the links that have the `required` guarantees."""
+    def _distances(
+        self, edited: Edited, traffic: PreservedTraffic, required: frozenset[str], failed: Container[int] = ()
+    ) -> dict[BrokerTopic, int]:
+        """Return the fewest hops to each delivery, over the working arcs that have the `required` guarantees."""
         topic_class, guards = self._restricted(edited, traffic), Guards()
         start = Copy.published_at(topic_class.origin)
         distances = {(start.broker, start.topic): 0}
@@ -200,7 +246,7 @@ class Safety:
             if len(seen) > self.budget:
                 break
             for step, after in sends(edited.net, topic_class, state, guards):
-                if after not in seen and required <= self._guarantees[step.arc, step.entry]:
+                if after not in seen and step.arc not in failed and required <= self._guarantees[step.arc, step.entry]:
                     seen.add(after)
                     distances.setdefault((after.broker, after.topic), hops + 1)
                     if (after.broker, after.topic) not in topic_class.deep:

@@ -13,26 +13,13 @@ from typing import TYPE_CHECKING, Final
 from momlint.analysers.bridged.plan.design import Design, Refusal
 from momlint.analysers.bridged.plan.servers import all_servers
 from momlint.findings import Place
-from momlint.model.facts.forwarding import FORWARDING
+from momlint.model.facts.forwarding import FORWARDING, FORWARDING_KEYS
 from momlint.model.topology.guards import Guard
 from momlint.model.topology.resolved import Link
 
 if TYPE_CHECKING:
     from momlint.model.topology.sections.link_model import LinkEntry
 
-#: The keys of a link that change how it forwards. A product may implement some of them.
-_FORWARDING_KEYS: Final = (
-    "forgets",
-    "deduplicated",
-    "choice",
-    "echo",
-    "unguarded",
-    "max_hops",
-    "counter",
-    "demand_hops",
-    "per_subscription",
-    "syntax",
-)
 ASSUME_LINK: Final = "if another program makes this link, add `assumed: true` to it"
 
 
@@ -42,10 +29,14 @@ def entry_of(design: Design, link: Link) -> LinkEntry | None:
 
 
 def foreign_keys(design: Design, link: Link, implemented: Collection[str] = ()) -> list[Refusal]:
-    """Return a refusal for each key of a link that changes how it forwards, except those `implemented`."""
+    """Return a refusal for each key of a link that changes how it forwards, if its product lacks it.
+
+    `implemented` has the further keys that the files of this link can implement.
+    """
     entry = entry_of(design, link)
+    implemented = {*implemented, *design.topology.forwarding.link_keys}
     refusals = []
-    for key in _FORWARDING_KEYS:
+    for key in FORWARDING_KEYS:
         value = None if entry is None or key in implemented else getattr(entry, key)
         if value and not (key == "syntax" and value == design.topology.syntax):
             reason = f"no file of `{design.topology.product}` can implement `{key}`"

@@ -113,6 +113,13 @@ def _of_mosquitto(_: BridgedContext, design: Design) -> Iterator[Setting]:
         yield from session_settings(design)
 
 
+def _of_kafka_links(context: BridgedContext) -> Conclusions:
+    from momlint.analysers.bridged.plan.design import Design
+    from momlint.analysers.bridged.plan.kafka.flows import filter_settings
+
+    return Conclusions(filter_settings(Design(context.loaded, context.outcomes)))
+
+
 def _of_rabbitmq_links(context: BridgedContext) -> Conclusions:
     from momlint.analysers.bridged.plan.rabbitmq.settings import forwarding_needs
 
@@ -145,7 +152,7 @@ class _Needs(NamedTuple):
 
 
 _NEEDS: Final = {
-    "kafka": _Needs(_of_kafka),
+    "kafka": _Needs(_of_kafka, _of_kafka_links),
     "mosquitto": _Needs(_of_mosquitto, _of_mosquitto_links),
     "nats": _Needs(_of_nats),
     "rabbitmq": _Needs(_of_rabbitmq, _of_rabbitmq_links),

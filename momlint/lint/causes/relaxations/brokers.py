@@ -76,6 +76,8 @@ def _guards(symptoms: Symptoms, routing: WrittenNode) -> Iterator[Relaxation]:
     is_intended = guard is not None or has_connections
     rated = Rated(symptoms.estate.files, routing, 4.0 if is_intended else 2.0)
     for key, value in (("split_horizon", "connection"), ("visited", "broker")):
+        if topology.product is not None and topology.forwarding.guard.get(key) != value:
+            continue
         tier = Tier.CONCESSION.unless_odd(has_connections) if key == "split_horizon" and is_intended else Tier.GUESS
         if guard is None:
             yield from rated.setting(tier, routing.node, "guard", f"{{{key}: {value}}}", _HAS_GUARD)

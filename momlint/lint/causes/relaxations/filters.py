@@ -6,12 +6,13 @@ from collections.abc import Iterator, Sequence
 from itertools import takewhile
 from typing import TYPE_CHECKING, NamedTuple
 
-from momlint.lint.causes.editing import as_yaml
+from momlint.lint.causes.editing import Act, as_yaml
 from momlint.lint.causes.relaxations.form import Rated, Relaxation, Tier
 from momlint.lint.causes.symptoms import Fault
 from momlint.model.facts.forwarding import takes_key
 from momlint.model.facts.syntaxes import SYNTAXES, Syntax
 from momlint.model.network.topics import FilterSyntax
+from momlint.model.topology.covering import covers
 from momlint.source.nodes import MappingNode, Node, ScalarNode, SequenceNode
 
 if TYPE_CHECKING:
@@ -52,6 +53,7 @@ def relaxations(symptoms: Symptoms) -> Iterator[Relaxation]:
             yield from _names_on_arrival(rated, levels, symptoms)
         if Fault.EXCESS in symptoms.faults:
             yield from _narrower(rated, levels, symptoms)
+            yield from _fewer(rated, symptoms)
 
 
 class _Levels:
@@ -177,7 +179,8 @@ def _prefixes(rated: Rated, lost: Sequence[_Wanted], levels: _Levels) -> Iterato
     for topic, arrival in lost:
         if not filters and topic != arrival and arrival.endswith(topic):
             renaming = f"[{{filter: {as_yaml(topic)}, add: {as_yaml(arrival.removesuffix(topic))}}}]"
-            yield from rated.setting(Tier.ODD, rated.entry.node, "topics", renaming)
+            for relaxation in rated.setting(Tier.ODD, rated.entry.node, "topics", renaming):
+                yield relaxation._replace(new_key="add")
         for each in filters:
             if not levels.shared(each.text.text, topic) and each.text.text != levels.rest:
                 continue
@@ -199,7 +202,7 @@ def _prefix(link_filter: _Filter, key: str) -> list[str]:
 def _with_prefix(rated: Rated, link_filter: _Filter, key: str, prefix: str) -> Iterator[Relaxation]:
     if not isinstance(link_filter.item, MappingNode):
         mapping = f"{{filter: {as_yaml(link_filter.text.text)}, {key}: {as_yaml(prefix)}}}"
-        yield rated.replacing(Tier.ODD, link_filter.item, mapping)
+        yield rated.replacing(Tier.ODD, link_filter.item, mapping)._replace(new_key=key)
     elif _prefix(link_filter, key) != [prefix]:
         yield from rated.setting(Tier.ODD, link_filter.item, key, as_yaml(prefix))
 
@@ -261,3 +264,20 @@ def _narrower(rated: Rated, levels: _Levels, symptoms: Symptoms) -> Iterator[Rel
             for narrower in dict.fromkeys((topic, levels.family(topic))):
                 if narrower.startswith(start) and narrower not in written:
                     yield rated.raised(1).replacing(tier, each.text, as_yaml(narrower))
+
+
+def _fewer(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
+    """Remove a filter for the topic of a loop or a duplicate that has no repair of its own, as after a failover."""
+    filters = filters_in(rated.entry)
+    if len(filters) < 2:
+        return
+    topics = set()
+    for sample in symptoms.samples:
+        if sample.repair is not None and not sample.repair.edits and sample.witness is not None:
+            topics.add(sample.witness.topic)
+    syntax = symptoms.estate.topology.syntax
+    for each in filters:
+        if any(topic and covers(each.text.text, topic, syntax) for topic in topics):
+            edits, instruction = (rated.edit(Act.REMOVE, each.item),), f"remove the filter `{each.text.text}`"
+            proviso = "" if each.text.text in topics else "no undeclared topic needs it"
+            yield rated.raised(1).editing(Tier.CONCESSION, each.item.span, edits, instruction, proviso)

@@ -63,6 +63,8 @@ class Relaxation(NamedTuple):
     correction: NearMiss | None = None
     #: Whether it edits several entries, whose lines the instruction lists.
     names_its_lines: bool = False
+    #: The key that it adds to a mapping.
+    new_key: str = ""
 
     @property
     def line(self) -> tuple[str, int]:
@@ -114,7 +116,7 @@ class Rated(NamedTuple):
         edits = (self.edit(Act.PUT, node, value, key),)
         if present is None:
             span = self.entry.key.span if self.entry.key is not None and node is self.entry.node else node.span
-            yield self.editing(tier, span, edits, f"add `{key}: {value}`", proviso)
+            yield self.editing(tier, span, edits, f"add `{key}: {value}`", proviso)._replace(new_key=key)
         elif (written := in_flow(present.value)).strip('"') != value.strip('"'):
             yield self.editing(tier, present.span, edits, f"change `{key}` from `{written}` to `{value}`", proviso)
 

@@ -59,7 +59,7 @@ def relaxations(symptoms: Symptoms) -> Iterator[Relaxation]:
             yield from _route_between_hubs(rated, symptoms)
             yield from _leaking_link(rated, symptoms)
             if estate.topology.may_lose_brokers:
-                yield from _as_standbys(rated)
+                yield from _as_standbys(rated, symptoms)
             is_usual = entry.value("deduplicated") or any(link.deduplicated for link in estate.topology.links)
             tier = Tier.CONCESSION if is_usual else Tier.GUESS
             tier = tier.unless_odd(_is_usual(entry, symptoms, "deduplicated", "true"))
@@ -214,13 +214,25 @@ def _default_hop_limit(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]
             yield from rated.setting(Tier.SLIP, entry.node, "max_hops", hops)
 
 
+def _dialled_ends(entry: WrittenNode, symptoms: Symptoms) -> list[Node]:
+    """Return the ends of a link that can have standbys in the files of its product."""
+    topology, (tail, head) = symptoms.estate.topology, ends_of(entry)
+    dialler = topology.forwarding.diallers.get(_written(entry, "kind"))
+    if dialler is None:
+        return [tail, head]
+    # Each end of a two-way link dials. The addresses of a cluster's members leave no room for a standby.
+    if entry.value("from") is None or topology.clusters:
+        return []
+    return [head] if dialler == "tail" else [tail]
+
+
 def _standbys(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
     """Let an end that has failed move to the brokers whose names differ from it in one part."""
     if rated.entry.value("alternatives") is not None:
         return
     estate = symptoms.estate
     failed = [estate.names[broker] for failure in symptoms.failures for broker in sorted(failure.brokers)]
-    for end in ends_of(rated.entry):
+    for end in _dialled_ends(rated.entry, symptoms):
         if not isinstance(end, ScalarNode):
             continue
         pattern = NamePattern.parse(end.text, {})
@@ -230,10 +242,10 @@ def _standbys(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
                 yield from rated.raised(2).setting(Tier.ADDITION, rated.entry.node, "alternatives", standbys)
 
 
-def _as_standbys(rated: Rated) -> Iterator[Relaxation]:
+def _as_standbys(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
     """Link only the first broker of a list, and let the link move to the others if that one fails."""
     node, ends = rated.entry.node, ends_of(rated.entry)
-    for end in ends:
+    for end in _dialled_ends(rated.entry, symptoms):
         names = [as_yaml(name.text) for name in scalars_in(end) if "*" not in name.text]
         if (
             not isinstance(end, SequenceNode)

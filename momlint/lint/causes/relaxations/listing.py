@@ -22,6 +22,7 @@ from momlint.lint.causes.relaxations import (
 )
 from momlint.lint.causes.relaxations.form import Relaxation
 from momlint.lint.causes.symptoms import Fault
+from momlint.model.facts.forwarding import implements_key
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -33,7 +34,7 @@ _KINDS: Final = (brokers, deduplication, links, selectors, filters, numbers, cel
 
 
 def relaxations_for(symptoms: Symptoms, findings: Sequence[Finding]) -> list[Relaxation]:
-    """Return each relaxation once, by tier and rating."""
+    """Return each relaxation once, by tier and rating. None adds a key that the product cannot implement."""
     relaxations = [*cells.missed_cells(symptoms, findings), *spellings.relaxations(symptoms, findings)]
     relaxations += syntaxes.relaxations(symptoms, findings)
     relaxations += placement.relaxations(symptoms.estate, findings)
@@ -44,6 +45,7 @@ def relaxations_for(symptoms: Symptoms, findings: Sequence[Finding]) -> list[Rel
     if symptoms.samples and (states_all_traffic or Fault.EXCESS not in symptoms.faults):
         for kind in _KINDS:
             relaxations += kind.relaxations(symptoms)
+    relaxations = [relaxation for relaxation in relaxations if implements_key(topology.product, relaxation.new_key)]
     unique: dict[object, Relaxation] = {}
     for relaxation in sorted(relaxations, key=lambda each: (each.tier, each.changes_requirement, -each.rating)):
         for variant in _at_use_and_anchor(relaxation, symptoms.estate.files):

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, TypeVar
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place
-from momlint.model.facts.syntaxes import KeySyntax, Syntax, has_wildcards, regex_in
+from momlint.model.facts.syntaxes import Syntax, has_wildcards
+from momlint.model.topology.invalid_filters import filter_mistake, prefix_mistake, regex_mistake
 from momlint.model.topology.resolution.brokers import BrokerResolver, guard_of
 from momlint.model.topology.resolution.context import ResolutionContext
 from momlint.model.topology.resolved import Interest, Link, LinkFilter, Topology
@@ -20,13 +21,10 @@ if TYPE_CHECKING:
 Filter = TypeVar("Filter", LinkFilter, Interest)
 
 
-def resolve_bridged(
-    context: ResolutionContext, brokers: BrokerResolver, topology: Topology, *, written: int, designed: int
-) -> None:
+def resolve_bridged(context: ResolutionContext, brokers: BrokerResolver, topology: Topology, *, designed: int) -> None:
     """Add ``routing.syntax``, ``routing.guard``, subscriptions and publications to the topology.
 
-    The documents from number `written` on come from broker configuration. The first `designed` documents are a design,
-    whose ``guard`` is only compared with that of the brokers.
+    The first `designed` documents are a design, whose ``guard`` is only compared with that of the brokers.
     """
     first: dict[str, Place] = {}
     for number, model in context.models:
@@ -44,7 +42,7 @@ def resolve_bridged(
                 topology.guard = guard_of(model.routing.guard)
         if model.subscriptions is not None:
             interests = _interests(context, brokers, number, "subscriptions", model.subscriptions)
-            if number >= written:
+            if number >= context.written:
                 interests = [replace(interest, is_implied=True) for interest in interests]
             topology.subscriptions = [*(topology.subscriptions or ()), *interests]
         if model.publications is not None:
@@ -53,6 +51,9 @@ def resolve_bridged(
         for name, queue in (model.queues or {}).items():
             for role, clients in (("producers", queue.producers), ("consumers", queue.consumers)):
                 brokers.look_up_list(clients or (), number, ("queues", name, role))
+    for broker in topology.brokers:
+        if broker.place.document < context.written and (mistake := prefix_mistake(broker.prefix, topology.syntax)):
+            context.drafts.append(mistake.at(broker.place.below("prefix")))
     topology.links = [with_valid_filters(context, topology.syntax, link) for link in topology.links]
     topology.subscriptions = topology.subscriptions and _drop_invalid(context, topology.syntax, topology.subscriptions)
     topology.publications = topology.publications and _drop_invalid(context, topology.syntax, topology.publications)
@@ -68,30 +69,36 @@ def with_valid_filters(context: ResolutionContext, syntax: Syntax, link: Link) -
 
 
 def _drop_invalid(context: ResolutionContext, syntax: Syntax, filters: Sequence[Filter]) -> list[Filter]:
-    """Report and drop the filters with a Kafka regular expression that cannot be compiled, or a misuse of `to`."""
+    """Report and drop the invalid filters. The readers of broker files judge all but their regular expressions."""
     valid = []
     for entry in filters:
-        mistake = regex_mistake(entry.filter, entry.syntax or syntax, entry.place)
-        if mistake is None and isinstance(entry, LinkFilter) and (entry.to or entry.to_syntax):
-            mistake = _fixed_topic_mistake(entry, syntax)
-        if mistake is None:
+        if entry.place.document < context.written:
+            draft = next(_written_mistakes(entry, syntax), None)
+        else:
+            mistake = regex_mistake(entry.filter, entry.syntax or syntax)
+            draft = mistake.at(entry.place) if mistake else None
+        if draft is None and isinstance(entry, LinkFilter) and (entry.to or entry.to_syntax):
+            draft = _fixed_topic_mistake(entry, syntax)
+        if draft is None:
             valid.append(entry)
         else:
-            context.drafts.append(mistake)
+            context.drafts.append(draft)
+            context.incomplete.add(entry.place.section)
     return valid
 
 
-def regex_mistake(text: str, syntax: KeySyntax, place: Place) -> Draft | None:
-    """Return the finding for a filter that is a Kafka regular expression and cannot be compiled, or None."""
-    if (expression := regex_in(text, syntax)) is not None:
-        from momlint.base.regex.automata import automaton_of
-        from momlint.base.regex.syntax import Malformed, Unsupported
-
-        try:
-            automaton_of(expression)
-        except (Malformed, Unsupported) as error:
-            return Draft("MOM102", place, phrase("unusable-regex", why=error), "correct or simplify the expression")
-    return None
+def _written_mistakes(entry: LinkFilter | Interest, default: Syntax) -> Iterator[Draft]:
+    """Yield a finding for each text of an entry that its syntax refuses."""
+    syntax = entry.syntax or default
+    if mistake := filter_mistake(entry.filter, syntax):
+        yield mistake.at(entry.place)
+    if not isinstance(entry, LinkFilter):
+        return
+    for key, prefix in (("strip", entry.strip), ("add", entry.add)):
+        if mistake := prefix_mistake(prefix, syntax):
+            yield mistake.at(entry.place.below(key))
+    if entry.to and (mistake := filter_mistake(entry.to, entry.to_syntax or syntax)):
+        yield mistake.at(entry.place.below("to"))
 
 
 def _fixed_topic_mistake(entry: LinkFilter, default: Syntax) -> Draft | None:

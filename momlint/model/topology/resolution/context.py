@@ -28,7 +28,11 @@ class ResolutionContext:
     unknown. `section_places` locates the first occurrence of each section.
     """
 
-    def __init__(self, documents: Sequence[ValidatedDocument], lost: Iterable[str], origins: Origins) -> None:
+    def __init__(
+        self, documents: Sequence[ValidatedDocument], lost: Iterable[str], origins: Origins, written: int
+    ) -> None:
+        #: The number of the documents from topology files. The later ones come from broker configuration.
+        self.written = written
         self.origins = origins
         self.documents = documents
         self.models: list[tuple[int, TopologyFile]] = [

@@ -16,7 +16,7 @@ from momlint.model.facts.clients import ClientHop
 from momlint.model.facts.forwarding import DEFAULT_KINDS
 from momlint.model.facts.inlets import Inlet
 from momlint.model.facts.stores import Cluster
-from momlint.model.facts.syntaxes import SYNTAXES, has_wildcards
+from momlint.model.facts.syntaxes import SYNTAXES, KeySyntax, has_wildcards
 from momlint.model.topology.bans import unwanted_publishers
 from momlint.model.topology.guards import Guard
 from momlint.model.topology.key_expressions import is_refused
@@ -76,10 +76,10 @@ class Resolver:
         `lost` lists the sections that an unreadable include may have contained. From document number `completing` on,
         a repeated broker adds to the earlier declaration and is not reported as a duplicate.
         """
-        self._context = ResolutionContext(documents, lost, origins or Origins())
         self._directories = directories
         self._default_name = default_name
         self._completing = len(documents) if completing is None else completing
+        self._context = ResolutionContext(documents, lost, origins or Origins(), self._completing)
         self.drafts = self._context.drafts
         self.design: Design | None = None
         self.designed: DesignedNetwork | None = None
@@ -199,7 +199,7 @@ class Resolver:
             complete_failover(topology, membership, self._completing)
         elif not context.is_routing_unread():
             reject_bridged_fields(context, has_routers=has_routers)
-            if may_overlap or (SYNTAXES[syntax].has_key_expressions and any(map(is_refused, filters))):
+            if may_overlap or any(_may_be_invalid(key, syntax) for key in filters):
                 from momlint.model.topology.resolution.wildcards import resolve_wildcard_subscribers
 
                 resolve_wildcard_subscribers(context, topology)
@@ -298,7 +298,7 @@ class Resolver:
     def _resolve_bridged(self, brokers: BrokerResolver, topology: Topology) -> None:
         context = self._context
         designed = self._completing if self.design and context.is_design else 0
-        resolve_bridged(context, brokers, topology, written=self._completing, designed=designed)
+        resolve_bridged(context, brokers, topology, designed=designed)
         if self._product_guard is not None:
             topology.guard = (topology.guard or Guard()).over(self._product_guard)
 
@@ -339,3 +339,9 @@ def _report_imported_findings(context: ResolutionContext) -> None:
                 "`momlint rules` lists the codes",
             )
         context.drafts.append(draft)
+
+
+def _may_be_invalid(key: str, syntax: KeySyntax) -> bool:
+    """Return whether a key without a valid wildcard needs a check of its syntax."""
+    facts = SYNTAXES[syntax]
+    return is_refused(key) if facts.has_key_expressions else facts.single in key or facts.rest in key

@@ -9,11 +9,11 @@ from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place
 from momlint.model.facts.inlets import Inlet
-from momlint.model.facts.syntaxes import has_wildcards, misplaced_wildcard
+from momlint.model.facts.syntaxes import has_wildcards
 from momlint.model.topology.forbidden import NO_BROKERS, ForbiddenBrokers
+from momlint.model.topology.invalid_filters import regex_mistake, wildcard_mistake
 from momlint.model.topology.membership import ClusterMembership
 from momlint.model.topology.requirements.client_entries import is_queue
-from momlint.model.topology.resolution.bridged import regex_mistake
 from momlint.model.topology.resolution.brokers import BrokerResolver
 from momlint.model.topology.resolution.clients import ClientResolver
 from momlint.model.topology.resolution.context import ResolutionContext
@@ -301,19 +301,10 @@ class TopicResolver:
     def _is_valid(self, topic: Topic, topology: Topology) -> bool:
         """Return whether a topic's filter and `arrives_as` are valid. Report each bad regex or wildcard."""
         filters = ((topic.filter, topic.place.key), (topic.arrives_as or "", topic.arrives_as_place))
-        mistakes = [mistake for text, place in filters if (mistake := regex_mistake(text, topology.syntax, place))]
-        syntax = topology.syntax_facts
-        if syntax.has_levels and syntax.reserves_signs and (topology.partial_topics or not topic.is_plain):
-            help_ = "separate the wildcard from its neighbours with `/`"
-            mistakes += [
-                Draft("MOM102", place, phrase("wildcard-inside-level", filter=text), help_)
-                for text, place in filters
-                if any(len(level) > 1 and not syntax.wildcards.isdisjoint(level) for level in syntax.split(text))
-            ]
+        mistakes = []
         for text, place in filters:
-            if wildcard := misplaced_wildcard(text, topology.syntax):
-                message = phrase("wildcard-not-last", filter=text, wildcard=wildcard)
-                mistakes.append(Draft("MOM102", place, message, "use a single-level wildcard there"))
+            if mistake := regex_mistake(text, topology.syntax) or wildcard_mistake(text, topology.syntax):
+                mistakes.append(mistake.at(place))
         self._context.drafts += mistakes
         return not mistakes
 

@@ -10,7 +10,7 @@ from momlint.findings import Place
 from momlint.model.topology.resolution.brokers import BrokerResolver
 from momlint.model.topology.resolution.context import ResolutionContext
 from momlint.model.topology.resolved import Colour, Tolerate
-from momlint.model.topology.short_forms.empty_entries import empty_requirement
+from momlint.model.topology.short_forms.empty_entries import empty_requirement, needless_fallback
 
 _PATH = ("failures", "unprotected")
 
@@ -41,7 +41,9 @@ def with_unprotected(
     ):
         place = Place(next(iter(entries)).document, _PATH, "key")
         help_ = "add `tolerate`, or remove `unprotected`; to accept the cut of a scenario, ignore its MOM506"
-        context.drafts.append(empty_requirement(place, "unprotected", phrase("no-tolerated-failure"), help_))
+        # The scenarios are proved without the key. Without them, no failure is checked although one is expected.
+        report = needless_fallback if "failures.colours" in context.section_places else empty_requirement
+        context.drafts.append(report(place, "unprotected", phrase("no-tolerated-failure"), help_))
     return tolerate
 
 

@@ -15,8 +15,8 @@ from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place
 from momlint.model.facts.syntaxes import SYNTAXES, KeySyntax
 from momlint.model.topology.covering import TopicIndex, covers, is_filter
+from momlint.model.topology.invalid_filters import regex_mistake, wildcard_mistake
 from momlint.model.topology.key_expressions import has_empty_level, has_stray_star, reserved_character
-from momlint.model.topology.resolution.bridged import regex_mistake
 from momlint.model.topology.resolution.context import ResolutionContext
 from momlint.model.topology.resolved import UNLISTED, Topic, Topology
 
@@ -42,6 +42,7 @@ class _Shared:
 def resolve_wildcard_subscribers(context: ResolutionContext, topology: Topology) -> None:
     """Give each entry of a routed topology the publishers that it overlaps, and its `wildcard_subscribers`."""
     syntax = topology.key_syntax
+    is_syntax_stated = any("routing.syntax" in document.order for document in context.documents)
     by_filter = _by_filter(context, topology.topics)
     index = TopicIndex(by_filter, syntax)
     completed: dict[str, Topic] = {}
@@ -49,7 +50,7 @@ def resolve_wildcard_subscribers(context: ResolutionContext, topology: Topology)
         overlapping = index.overlapping(text)
         for written, topics in by_entry.items():
             shared = _Shared()
-            if mistake := _mistake(text, syntax, topics[0].place.key):
+            if mistake := _mistake(text, syntax, topics[0].place.key, is_syntax_stated=is_syntax_stated):
                 context.drafts.append(mistake)
                 shared.is_incomplete = True
             for other in overlapping:
@@ -60,10 +61,14 @@ def resolve_wildcard_subscribers(context: ResolutionContext, topology: Topology)
     topology.topics = [completed[topic.name] for topic in topology.topics]
 
 
-def _mistake(text: str, syntax: KeySyntax, place: Place) -> Draft | None:
+def _mistake(text: str, syntax: KeySyntax, place: Place, *, is_syntax_stated: bool) -> Draft | None:
     """Return the finding for a key that its product refuses, or None."""
-    if not SYNTAXES[syntax].has_key_expressions:
-        return regex_mistake(text, syntax, place)
+    facts = SYNTAXES[syntax]
+    if not facts.has_key_expressions:
+        if not is_syntax_stated and facts.separator not in text:
+            return None  # Nothing says that a name such as `C++` is an MQTT topic.
+        mistake = regex_mistake(text, syntax) or wildcard_mistake(text, syntax)
+        return mistake.at(place) if mistake else None
     if has_empty_level(text):
         help_ = "remove a `/` at the start or the end, and write one `/` between two levels"
         return Draft("MOM102", place, phrase("empty-key-level", filter=text), help_)

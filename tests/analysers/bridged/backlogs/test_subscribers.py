@@ -31,7 +31,7 @@ def limits_of(report):
 @pytest.mark.parametrize(
     ("product", "brokers", "keys", "expected"),
     [
-        ("kafka", CLUSTER, "replicas: 3", {"retention.ms": "7200000", "offsets.retention.minutes": "120"}),
+        ("kafka", CLUSTER, "replicas: 3", {}),
         ("nats", CLUSTER, "replicas: 3, rate: 2/s", {"max_age": "7200s", "max_msgs": "14400"}),
         ("rabbitmq", CLUSTER, "rate: 2/s", {"message-ttl": "7200000", "expires": "7200000", "max-length": "14400"}),
         ("mosquitto", "[main]", "rate: 2/s", {"max_queued_messages": "14400"}),
@@ -49,6 +49,11 @@ def test_an_mqtt_session_holds_the_messages_of_all_its_subscriptions():
     assert limits_of(report) == {"max_queued_messages": "21600"}
 
 
+def test_kafka_lists_the_retentions_for_an_outage_beyond_its_default():
+    report = design("kafka", CLUSTER, local("rentals", "durable: true, max_outage: 10d, replicas: 3"))
+    assert limits_of(report) == {"retention.ms": "864000000", "offsets.retention.minutes": "14400"}
+
+
 def test_a_design_without_a_product_assumes_the_room():
     report = design("", "[main]", local("a", f"{TIMED}, rate: 1/s"))
     assert [detail.subject for detail in report.proof.assumed_details] == ["7,200 messages of `a` for 2h"]
@@ -58,7 +63,7 @@ def test_the_setting_of_a_subscriber_leaves_a_link_what_it_needs_of_the_default(
     sent = "b: {publishers: [main], subscribers: [hq], durable: true, max_outage: 15min, rate: 1/s}"
     links = "[{from: main, to: hq, durable: true, topics: [b]}]"
     report = design("mosquitto", "[main, hq]", local("a", f"{TIMED}, rate: 1/h"), sent, links=links)
-    assert limits_of(report) == {"max_queued_messages": "900"}
+    assert limits_of(report) == {}
     assert ("absent-subscribers", ("b",)) in report.verdict.limits
 
 

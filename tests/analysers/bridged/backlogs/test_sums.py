@@ -214,7 +214,7 @@ def test_the_verdict_lists_the_limits_whose_default_is_too_small() -> None:
 
 @pytest.mark.parametrize(
     ("max_age", "outage", "retention"),
-    [("4d", "3d", "345600000"), ("14d", "10d", "1209600000"), ("unlimited", "10d", "-1")],
+    [("8d", "3d", "691200000"), ("14d", "10d", "1209600000"), ("unlimited", "10d", "-1")],
 )
 def test_kafka_gets_the_retention_that_its_links_state(max_age: str, outage: str, retention: str) -> None:
     expected = {

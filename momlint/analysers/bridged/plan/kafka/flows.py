@@ -15,11 +15,14 @@ from momlint.analysers.bridged.plan.kafka.records import (
     Value,
 )
 from momlint.analysers.bridged.plan.kafka.topics import TopicUses, prefixed
+from momlint.base.regex import expression_in
+from momlint.findings.settings import Setting, SettingScope
 from momlint.model.facts import product_settings as facts
 from momlint.model.topology.covering import TopicIndex, as_expression, overlap
 from momlint.model.topology.resolved import Link
 
 _REFRESH_SECONDS: Final = 30
+_EXPRESSIONS_OF_ROWS: Final = "<the filters, with [.] for a dot and .* for a star>"
 
 
 def planned_flows(design: Design, uses: TopicUses, clusters: Sequence[PlannedCluster]) -> Iterator[PlannedFlow]:
@@ -31,15 +34,15 @@ def planned_flows(design: Design, uses: TopicUses, clusters: Sequence[PlannedClu
         links = [design.topology.links[arc.link] for arc in arcs]
         source, target = clusters[arcs[0].tail], clusters[arcs[0].head]
         filled = [topic for number in numbers for topic in uses.filled.get(number, {}).values()]
-        allowed = [each for link in links for each in _expressions(design, link, denies=False)]
+        allowed, denied = _filters_of(design, links)
         flow = PlannedFlow(
             links,
             [arc.link for arc in arcs],
             source,
             target,
             is_on_route=bool(filled),
-            allowed=_flags_last(allowed),
-            denied=_flags_last(_expressions(design, links[0], denies=True)),
+            allowed=allowed,
+            denied=denied,
             values=[
                 Value(facts.MIRROR_REPLICAS, _mirror_replicas(target, filled)),
                 Value(facts.MIRROR_REFRESH, _REFRESH_SECONDS),
@@ -57,6 +60,38 @@ def planned_flows(design: Design, uses: TopicUses, clusters: Sequence[PlannedClu
                     carried.append(topic)
             flow.values += _retention_values(flow, carried, retained[arcs[0].head])
         yield flow
+
+
+def filter_settings(design: Design) -> Iterator[Setting]:
+    """Yield the ``topics`` and ``topics.exclude`` of each flow, if its filters differ from their regular expressions.
+
+    This needs no routes. A flow that no required route uses can still leak a topic.
+    """
+    for numbers in _arcs_by_flow(design):
+        arcs = [design.net.arcs[number] for number in numbers]
+        links = [design.topology.links[arc.link] for arc in arcs]
+        flow = f"{design.net.names[arcs[0].tail]}->{design.net.names[arcs[0].head]}"
+        scope = SettingScope("mirror", tuple(link.id for link in links))
+        is_from_table = any(_groups_rows(design, link) for link in links)
+        settings = facts.MIRROR_TOPICS, facts.MIRROR_EXCLUDED_TOPICS
+        for setting, expressions in zip(settings, _filters_of(design, links), strict=True):
+            named = setting._replace(name=f"{flow}.{setting.name}")
+            if is_from_table and expressions:
+                yield from named.needed(scope, _EXPRESSIONS_OF_ROWS)
+            elif any(each.expression != (expression_in(each.written) or each.written) for each in expressions):
+                yield from named.needed(scope, ",".join(each.expression for each in expressions))
+
+
+def _groups_rows(design: Design, link: Link) -> bool:
+    """Return whether a link takes its filters from a table, of which a check may see only a slice."""
+    match = design.loaded.origins.match_of(link.place)
+    return bool(match and match.row and match.row.entry.group_by)
+
+
+def _filters_of(design: Design, links: Sequence[Link]) -> tuple[list[TopicExpression], list[TopicExpression]]:
+    """Return the expressions that the flow of some parallel links allows, and those that it denies."""
+    allowed = [each for link in links for each in _expressions(design, link, denies=False)]
+    return _flags_last(allowed), _flags_last(_expressions(design, links[0], denies=True))
 
 
 def _arcs_by_flow(design: Design) -> list[list[int]]:

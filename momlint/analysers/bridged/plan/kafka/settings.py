@@ -8,20 +8,16 @@ from __future__ import annotations
 
 import math
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
-from typing import Final
+from collections.abc import Iterator, Mapping, Sequence
 
 from momlint.analysers.bridged.plan.design import Design
 from momlint.analysers.bridged.plan.kafka.building import kafka_plan
 from momlint.analysers.bridged.plan.kafka.records import PlannedCluster, PlannedFlow, Value
-from momlint.base.regex import expression_in
+from momlint.analysers.bridged.plan.kafka.topics import prefixed
 from momlint.findings.settings import Setting, SettingScope
 from momlint.model.facts import product_settings as facts
-from momlint.model.facts.queue_limits import OFFSETS_RETENTION
+from momlint.model.facts.queue_limits import OFFSETS_RETENTION, Amount
 from momlint.model.facts.settings import ProductSetting
-
-#: A longer list of filters would not fit a line. ``render`` writes it.
-_MOST_EXPRESSIONS: Final = 10
 
 
 def kafka_settings(design: Design) -> Iterator[Setting]:
@@ -29,16 +25,26 @@ def kafka_settings(design: Design) -> Iterator[Setting]:
     if not (design.topology.clusters or any(topic.max_outage for topic in design.topology.topics)):
         return  # No replicas and no retention depend on the routes, which are costly to follow.
     plan = kafka_plan(design)
+    copied = _copied_retentions(plan.flows)
     for cluster in plan.clusters:
         if cluster.required:
             yield from _of_brokers(cluster)
-            yield from _of_topics(cluster)
+            yield from _of_topics(cluster, copied[cluster.name])
     flows = [flow for flow in plan.flows if flow.is_on_route]
     yield from _of_flows(design, flows)
     yield from _of_workers(flows)
-    if not design.loaded.has_tables:
-        for flow in flows:
-            yield from _of_filters(flow)
+
+
+def _copied_retentions(flows: Sequence[PlannedFlow]) -> dict[str, dict[str, Amount]]:
+    """Return the retention with which MirrorMaker creates a mirror, by cluster and topic, if its source has one."""
+    copied: dict[str, dict[str, Amount]] = defaultdict(dict)
+    for flow in flows:
+        at_target = copied[flow.target.name]
+        for topic in flow.source.topics.values():
+            if topic.retention is not None:
+                mirror = prefixed(flow.prefix, topic.name)
+                at_target[mirror] = min(topic.retention, at_target.get(mirror, math.inf))
+    return copied
 
 
 def _of_brokers(cluster: PlannedCluster) -> Iterator[Setting]:
@@ -52,17 +58,20 @@ def _of_brokers(cluster: PlannedCluster) -> Iterator[Setting]:
         yield from _listed(facts.KAFKA_OFFSETS_RETENTION, brokers, OFFSETS_RETENTION.text(cluster.consumer_outage))
 
 
-def _of_topics(cluster: PlannedCluster) -> Iterator[Setting]:
-    """Yield the retention, replicas and minimum of each topic for which the broker defaults do not suffice."""
+def _of_topics(cluster: PlannedCluster, copied: Mapping[str, Amount]) -> Iterator[Setting]:
+    """Yield the retention, replicas and minimum of each topic. `copied` has the retentions that mirrors start with."""
     names_of: dict[tuple[ProductSetting, str | int], list[str]] = defaultdict(list)
     # Without these, a topic has the brokers' values.
     replicas_setting = facts.KAFKA_TOPIC_REPLICAS._replace(default=cluster.defaults.replicas)
     minimum_setting = facts.KAFKA_TOPIC_MINIMUM._replace(default=cluster.defaults.minimum)
     for topic in cluster.topics.values():
+        retention_setting = facts.KAFKA_TOPIC_RETENTION
+        if copied.get(topic.name, math.inf) < facts.KAFKA_DEFAULT_RETENTION:
+            retention_setting = retention_setting._replace(default=facts.retention_ms(copied[topic.name]))
         if topic.retention is not None and not topic.is_wildcard:
-            names_of[facts.KAFKA_TOPIC_RETENTION, facts.retention_ms(topic.retention)].append(topic.name)
+            names_of[retention_setting, facts.retention_ms(topic.retention)].append(topic.name)
         elif topic.waits_for_subscriber and topic.outage <= facts.KAFKA_DEFAULT_RETENTION:
-            names_of[facts.KAFKA_TOPIC_RETENTION, facts.retention_ms(topic.outage)].append(topic.name)
+            names_of[retention_setting, facts.retention_ms(topic.outage)].append(topic.name)
         if not cluster.has_members or (topic.is_wildcard and cluster.unserved_wildcard is None):
             continue
         replicas, minimum = topic.replication
@@ -75,7 +84,7 @@ def _of_topics(cluster: PlannedCluster) -> Iterator[Setting]:
 
 
 def _listed(setting: ProductSetting, where: SettingScope, value: str | int) -> list[Setting]:
-    """Return a setting unless it equals its default. A retention below the default is listed as a minimum."""
+    """Return a setting unless it equals its default. The files of a deployment must also meet a lower minimum."""
     if setting.accepts == "higher" and value == facts.retention_ms(math.inf):
         return setting._replace(accepts="value").needed(where, value)
     return setting.needed(where, str(value))
@@ -121,15 +130,6 @@ def _of_workers(flows: Sequence[PlannedFlow]) -> Iterator[Setting]:
             if len(numbers) > 1:
                 setting = setting._replace(name=f"{cluster.name}.{setting.name}")
             yield from setting.needed(_scope(flow), cluster.mirror_maker_replicas)
-
-
-def _of_filters(flow: PlannedFlow) -> Iterator[Setting]:
-    """Yield a flow's ``topics`` and ``topics.exclude``, if the design's filters are not the same as regexes."""
-    for setting, expressions in ((facts.MIRROR_TOPICS, flow.allowed), (facts.MIRROR_EXCLUDED_TOPICS, flow.denied)):
-        differs = any(each.expression != (expression_in(each.written) or each.written) for each in expressions)
-        if differs and len(expressions) <= _MOST_EXPRESSIONS:
-            value = ",".join(each.expression for each in expressions)
-            yield from setting._replace(name=f"{flow.name}.{setting.name}").needed(_scope(flow), value)
 
 
 def _scope(flow: PlannedFlow) -> SettingScope:

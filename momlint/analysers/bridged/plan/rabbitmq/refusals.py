@@ -36,7 +36,7 @@ _TEMPLATE_MARK: Final = re.compile(r"\$[{(A-Za-z_]|\{[{%]|<%|%[{(]")
 def link_refusals(design: Design, planned: PlannedLink) -> list[Refusal]:
     """Return the refusals of one direction of a link."""
     link = planned.link
-    refusals = foreign_keys(design, link, ("max_hops", "unguarded", *(["choice"] if planned.is_shovel else [])))
+    refusals = foreign_keys(design, link, ["choice"] if planned.is_shovel else [])
     refusals += _filter_refusals(planned)
     if link.returns and link.alternatives:
         reason = "a link picks one of its URIs at random, and never returns to the first"

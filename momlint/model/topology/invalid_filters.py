@@ -1,0 +1,80 @@
+"""Finds the filters, topics and prefixes that the brokers of their syntax refuse.
+
+MQTT allows ``+`` and ``#`` only as a whole level of a filter, and never in a topic. NATS allows ``>`` only as the last
+token, and no white space or empty token. A Kafka topic has only letters, digits, ``.``, ``_`` and ``-``. AMQP and JMS
+read a wildcard in any other place as text.
+"""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from momlint.base.phrasing import phrase
+from momlint.findings import Draft, Place
+from momlint.model.facts.syntaxes import SYNTAXES, KeySyntax, Syntax, misplaced_wildcard, regex_in
+from momlint.model.topology.covering import is_impossible
+from momlint.model.topology.foreign_filters import foreign_signs
+
+
+class FilterMistake(NamedTuple):
+    """Why a text is invalid, and how to correct it."""
+
+    message: str
+    help: str
+
+    def at(self, place: Place) -> Draft:
+        """Return the finding for the text at a place."""
+        return Draft("MOM102", place, self.message, self.help)
+
+
+def filter_mistake(text: str, syntax: Syntax) -> FilterMistake | None:
+    """Return the mistake of a filter that no broker accepts, or None. One for another protocol gets MOM806 instead."""
+    if foreign_signs(text, syntax):
+        return None
+    return regex_mistake(text, syntax) or wildcard_mistake(text, syntax) or _name_mistake(text, syntax)
+
+
+def regex_mistake(text: str, syntax: KeySyntax) -> FilterMistake | None:
+    """Return the mistake of a filter that is a Kafka regular expression and cannot be compiled, or None."""
+    if (expression := regex_in(text, syntax)) is not None:
+        from momlint.base.regex.automata import automaton_of
+        from momlint.base.regex.syntax import Malformed, Unsupported
+
+        try:
+            automaton_of(expression)
+        except (Malformed, Unsupported) as error:
+            return FilterMistake(phrase("unusable-regex", why=error), "correct or simplify the expression")
+    return None
+
+
+def wildcard_mistake(text: str, syntax: KeySyntax) -> FilterMistake | None:
+    """Return the mistake of a filter with a wildcard where its syntax allows none, or None."""
+    facts = SYNTAXES[syntax]
+    levels = facts.split(text) if facts.has_levels and facts.reserves_signs else []
+    if any(len(level) > 1 and not facts.wildcards.isdisjoint(level) for level in levels):
+        help_ = "separate the wildcard from its neighbours with `/`"
+        return FilterMistake(phrase("wildcard-inside-level", filter=text), help_)
+    if wildcard := misplaced_wildcard(text, syntax):
+        message = phrase("wildcard-not-last", filter=text, wildcard=wildcard)
+        return FilterMistake(message, "use a single-level wildcard there")
+    return None
+
+
+def prefix_mistake(prefix: str, syntax: Syntax) -> FilterMistake | None:
+    """Return the mistake of a prefix with which no topic can start, or None."""
+    facts = SYNTAXES[syntax]
+    # The last level of a prefix is not complete, and neither is the empty one after a final separator.
+    parts = prefix if facts.reserves_signs else facts.split(prefix)[:-1]
+    if not facts.wildcards.isdisjoint(parts):
+        return FilterMistake(phrase("wildcard-in-prefix", prefix=prefix), "remove the wildcard")
+    return _name_mistake(prefix.removesuffix(facts.separator), syntax) if prefix else None
+
+
+def _name_mistake(text: str, syntax: Syntax) -> FilterMistake | None:
+    facts = SYNTAXES[syntax]
+    if not is_impossible(text, facts):
+        return None
+    help_ = "use letters, digits, `.`, `_` and `-`"
+    if facts.refuses_blanks:
+        help_ = "remove the white space or the empty token"
+    return FilterMistake(phrase("impossible-name", name=text, syntax=facts.title), help_)
