@@ -98,8 +98,8 @@ class _Candidates:
                 self._callers[address.host].add(peers.name(id_))
             for port, door in self._doors_of(broker, peers):
                 self._doors[port][peers.name(id_)].append(door)
-        is_mqtt = all(peers.brokers[id_].family.protocol == "mqtt" for id_, peers in self._peers.items())
-        self._traffic = _MqttTraffic(networks[0], topologies) if is_mqtt and len(networks) == 1 else None
+        is_fixed = all(peers.brokers[id_].family.has_fixed_filters for id_, peers in self._peers.items())
+        self._traffic = _Traffic(networks[0], topologies) if is_fixed and len(networks) == 1 else None
 
     def guesses(self, unmatched: Mapping[str, Sequence[tuple[Broker, Address]]]) -> Iterator[AddressGuess]:
         """Yield the guesses for some hosts."""
@@ -162,15 +162,15 @@ class _Candidates:
         return source.family.is_client and any(door.broker.id in targets for targets in reached)
 
 
-class _MqttTraffic:
-    """The topics that enter and leave each broker of an MQTT network. It rules out most guesses in a fleet.
+class _Traffic:
+    """The topics that enter and leave each broker, if all links have fixed filters. It rules out most guesses.
 
     A guess matters only if a message can pass between a link of its host and a link of its broker, or if ``never``
     concerns both the topics of the host and that broker.
     """
 
     def __init__(self, network: Network, topologies: Sequence[Topology]) -> None:
-        self._topologies = topologies
+        self._topologies, self._syntax = topologies, network.peers.syntax
         self._names = [*map(network.peers.name, network.brokers)]
         #: The brokers that may change a topic between two links.
         self._opaque = [
@@ -191,7 +191,7 @@ class _MqttTraffic:
                 self._senders[entry.pattern] += tails
                 self._receivers[published(entry)] += heads
                 self._has_renames |= entry.pattern != published(entry)
-        self._sent, self._received = TopicIndex(self._senders, "mqtt"), TopicIndex(self._receivers, "mqtt")
+        self._sent, self._received = TopicIndex(self._senders, self._syntax), TopicIndex(self._receivers, self._syntax)
 
     def affected(self, host: str) -> list[str]:
         """Return the names of the brokers at which a guess for a host may matter, the likeliest first."""
@@ -218,4 +218,4 @@ class _MqttTraffic:
                     yield from [topology.brokers[number].id for number in topic.publishers] or self._names
 
     def _may_carry(self, patterns: set[str], topic: str) -> bool:
-        return any(self._has_renames or overlap(pattern, topic, "mqtt") for pattern in patterns)
+        return any(self._has_renames or overlap(pattern, topic, self._syntax) for pattern in patterns)

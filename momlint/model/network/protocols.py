@@ -73,6 +73,8 @@ class Family(NamedTuple):
     has_queues: bool = False
     #: Whether a link may send one copy of a message for each of its filters that matches.
     may_copy_per_filter: bool = False
+    #: Whether a link has the same filters, whichever broker it reaches. Only `Settings.prefixes_topics` changes them.
+    has_fixed_filters: bool = False
     #: Whether its members have no nodes and no listeners, and only use other brokers through transfers.
     is_client: bool = False
     #: Set if the brokers are routers. Otherwise they are bridged.

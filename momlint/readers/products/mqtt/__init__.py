@@ -65,6 +65,7 @@ FAMILY = Family(
     FORWARDING["mosquitto"].guard,
     "mqtt",
     may_copy_per_filter=True,
+    has_fixed_filters=True,
     link=f"{__name__}.listeners:link",
     review=f"{__name__}.unknown_topics:review",
     facts=f"{__name__}.facts:facts",
