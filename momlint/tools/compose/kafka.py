@@ -63,11 +63,17 @@ _RELEASE: Final = parse_version(KAFKA.release, "").numbers
 #: The first release with an official image, and the first that has the settings of share groups.
 _FIRST_IMAGE: Final = (3, 7, 0)
 _SHARE_GROUPS_SINCE: Final = (4, 0, 0)
+#: The first releases that have Log4j 2, and whose console producer has ``--command-config``.
+_LOG4J_2_SINCE: Final = (4, 0, 0)
+_COMMAND_CONFIG_SINCE: Final = (4, 2, 0)
 _BROKER_PORT: Final = 9092
 _CONTROLLER_PORT: Final = 9093
-#: The image reads its settings from this file. Its user may write to this folder, which it declares as a volume.
-_SERVER_FILE: Final = "/mnt/shared/config/server.properties"
+#: A server reads its settings from the first folder, and its user may write to the second.
+_CONFIG_FOLDER: Final = "/mnt/shared/config"
 _DATA_FOLDER: Final = "/var/lib/kafka/data"
+_IMAGE_VOLUMES: Final = (_CONFIG_FOLDER, _DATA_FOLDER, "/etc/kafka/secrets")
+_SERVER_FILE: Final = f"{_CONFIG_FOLDER}/server.properties"
+_WORKER_LOGGING: Final = "/opt/kafka/config/connect-log4j2.yaml"
 _JOB_PROGRAM: Final = Mount(KAFKA_JOB, f"/etc/kafka/{KAFKA_JOB}")
 _PLAN_FILE: Final = "/etc/kafka/plan.txt"
 _MIRROR_FILE: Final = "/etc/kafka/mm2.properties"
@@ -178,6 +184,7 @@ class _Printer:
             super_users=[OPERATOR, *(server_login(each.host) for each in cluster.servers)],
             text=_property_text,
         )
+        logging_file = self._add_logging(release)
         service = Service(
             server.host,
             _image(release),
@@ -186,12 +193,20 @@ class _Printer:
             env_files=[_HEAP_FILE, _BROKER_OVERRIDES],
             secrets=[certificate],
             ports=[] if port is None else [Port(port, port)],
-            mounts=[Mount(path, _SERVER_FILE)],
+            mounts=[Mount(path, _SERVER_FILE), Mount(logging_file, f"{_CONFIG_FOLDER}/{logging_file}")],
             data_folder=_DATA_FOLDER,
+            image_volumes=_IMAGE_VOLUMES,
             # A broker opens its port once the controller lets it hold replicas.
             health_check=["nc", "-z", "localhost", str(_BROKER_PORT if server.is_broker else _CONTROLLER_PORT)],
         )
         self.project.services.append(service)
+
+    def _add_logging(self, release: tuple[int, ...]) -> str:
+        """Add the logging settings of a release, and return their file. The image's own keep every hour's log."""
+        path = "log4j2.yaml" if release >= _LOG4J_2_SINCE else "log4j.properties"
+        if path not in self.project.files:
+            self.project.files[path] = rendered(f"kafka/{path}.j2", owner_file=_BROKER_OVERRIDES)
+        return path
 
     def _add_job(self, cluster: PlannedCluster) -> None:
         service = Service(
@@ -201,6 +216,7 @@ class _Printer:
             command=["sh", _JOB_PROGRAM.target, _PLAN_FILE, _JOB_SETTINGS.target],
             secrets=[Certificate(OPERATOR)],
             mounts=[_JOB_PROGRAM, Mount(_plan_path(cluster), _PLAN_FILE), _JOB_SETTINGS],
+            image_volumes=_IMAGE_VOLUMES,
             depends_on=self._readiness[cluster.name],
             runs_once=True,
         )
@@ -280,7 +296,8 @@ class _Printer:
                 env_files=[_HEAP_FILE, _WORKER_OVERRIDES],
                 secrets=[*secrets, key_store.certificate, key_store] if workers else secrets,
                 random_variables={_STORE_PASSWORD: name} if workers else {},
-                mounts=[Mount(path, _MIRROR_FILE), _WORKER_SCRIPT],
+                mounts=[Mount(path, _MIRROR_FILE), _WORKER_SCRIPT, Mount(self._add_logging(_RELEASE), _WORKER_LOGGING)],
+                image_volumes=_IMAGE_VOLUMES,
                 depends_on=waits_for,
             )
             self.project.services.append(service)
@@ -293,10 +310,12 @@ class _Printer:
         }
         applications = {name: _client(Certificate(application_login(name)), servers[name]) for name in servers}
         self.project.clients += (*applications.values(), _client(Certificate(OPERATOR), ""))
+        releases = {cluster.name: _release(cluster.servers[0]) for cluster in clusters}
         for name, topic in _published_examples(design):
             if name in applications:
                 words = ["--bootstrap-server", servers[name].partition(",")[0], "--sync", "--topic", topic]
-                words += "--producer.config", f"{applications[name].folder}/{_CLIENT_FILE}"
+                option = "--command-config" if releases[name] >= _COMMAND_CONFIG_SINCE else "--producer.config"
+                words += option, f"{applications[name].folder}/{_CLIENT_FILE}"
                 self.project.publish_command = f"echo hello | kafka-console-producer.sh {shlex.join(words)}"
                 return
 

@@ -51,6 +51,9 @@ CLIENT_PORT, LINK_PORT = 8883, 8884
 _PLAIN_PORT: Final = 1883
 _CONFIG_FOLDER: Final = "/mosquitto/config"
 _DATA_FOLDER: Final = "/mosquitto/data"
+_IMAGE_VOLUMES: Final = (_DATA_FOLDER, "/mosquitto/log")
+#: As root, the image tries to take over the read-only mounts, and logs an error for each file.
+_USER: Final = "mosquitto"
 _OWNER_FOLDER: Final = Mount("overrides/mosquitto", "/mosquitto/overrides")
 _OWNER_FILE: Final = f"{_OWNER_FOLDER.path}/settings.conf"
 _BRIDGE_LIST: Final = "bridges.txt"
@@ -149,10 +152,14 @@ def _service(broker: PlannedBroker, secrets: _Secrets, numbers: Numbers, depends
     return Service(
         name=host,
         image=MOSQUITTO.reference(_tag(broker.server.version)),
+        user=_USER,
         ports=[Port(numbers.port(host), CLIENT_PORT)],
         mounts=[Mount(host, _CONFIG_FOLDER), _OWNER_FOLDER],
         secrets=[secrets.server, secrets.trusted, *of_bridges],
         data_folder=_DATA_FOLDER if broker.is_persistent else None,
+        image_volumes=_IMAGE_VOLUMES,
+        # The container has no client's certificate, and the broker logs each connection without one as an error.
+        health_check=["sh", "-c", f"netstat -ltn | grep -q ':{CLIENT_PORT} '"],
         depends_on=depends_on,
     )
 
@@ -198,10 +205,12 @@ def _add_waiting_job(project: Project, brokers: Sequence[PlannedBroker]) -> None
         image=MOSQUITTO.reference(),
         comment="Ends once the brokers answer and their bridges have connected.",
         working_dir="/setup",
+        user=_USER,
         command=["sh", f"/setup/{WAITING_SCRIPT}"],
         mounts=[Mount(path, f"/setup/{path}") for path in (WAITING_SCRIPT, _BRIDGE_LIST)],
         secrets=[_OPERATOR],
-        depends_on=dict.fromkeys((broker.server.host for broker in brokers), "service_started"),
+        image_volumes=_IMAGE_VOLUMES,
+        depends_on=dict.fromkeys((broker.server.host for broker in brokers), "service_healthy"),
         runs_once=True,
     )
     project.services.append(job)

@@ -48,6 +48,8 @@ CLIENT_PORT, ROUTE_PORT, GATEWAY_PORT, LEAF_PORT = 4222, 6222, 7222, 7422
 _CONFIGURATION: Final = "/etc/nats/nats-server.conf"
 _OWNER_FILE: Final = Mount("overrides/nats.conf", "/etc/nats/overrides.conf")
 _OWNER_VARIABLES: Final = "overrides/brokers.env"
+#: Without its option, a server would be unhealthy while its cluster has no leader.
+_HEALTH_URL: Final = "http://127.0.0.1:8222/healthz?js-enabled-only=true"
 _CONTEXT_FILE: Final = "context.json"
 _NANOSECONDS: Final = 10**9
 #: The seconds for which a stream drops a repeated ``Nats-Msg-Id``. This is the default of a stream without sources.
@@ -275,7 +277,8 @@ class _Printer:
                 ports.append(Port(self._numbers.port(f"{server.host}/leafnodes"), LEAF_PORT))
             service = Service(
                 name=server.host,
-                image=NATS.reference(server.version),
+                # The plain image has no program for a health check.
+                image=NATS.reference(server.version, "-alpine"),
                 aliases=[host for host, _ in server.stated_hosts() if host != server.host and is_host_name(host)],
                 command=["--config", _CONFIGURATION],
                 # nats-server parses each value.
@@ -285,6 +288,7 @@ class _Printer:
                 ports=ports,
                 mounts=[Mount(path, _CONFIGURATION), _OWNER_FILE],
                 data_folder="/data" if supercluster.has_jetstream else None,
+                health_check=["wget", "-q", "-O", "/dev/null", _HEALTH_URL],
                 depends_on=self._started_after.get(server.host, {}),
             )
             self.project.services.append(service)

@@ -152,6 +152,8 @@ class Service:
     mounts: Sequence[Mount] = ()
     #: The folder of the container that a named volume keeps.
     data_folder: str | None = None
+    #: The volumes that its image declares. Each but `data_folder` gets a tmpfs, because Docker would leave it behind.
+    image_volumes: Sequence[str] = ()
     #: A command that succeeds once the service is ready. It runs without a shell.
     health_check: Sequence[str] = ()
     depends_on: Mapping[str, Condition] = field(default_factory=dict)
@@ -161,6 +163,11 @@ class Service:
     only_waits: bool = False
     #: See `momlint.tools.compose.labels`.
     files_digest: str = ""
+
+    @property
+    def temporary_folders(self) -> list[str]:
+        """Return the folders that get a tmpfs."""
+        return [folder for folder in self.image_volumes if folder != self.data_folder]
 
     @property
     def secrets_folder(self) -> str | None:

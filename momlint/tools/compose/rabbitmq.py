@@ -195,6 +195,8 @@ def _services(
             ports=[Port(numbers.port(server.host), TLS_PORT)],
             mounts=mounts,
             data_folder=_DATA_FOLDER,
+            # A node opens its port last. `rabbitmq-diagnostics` would start an Erlang VM for each check.
+            health_check=["bash", "-c", f": <>/dev/tcp/localhost/{TLS_PORT}"],
         )
 
 
@@ -210,6 +212,7 @@ def _job(name: str, definitions: Definitions, servers: Sequence[Server]) -> Serv
         secrets=[Certificate(OPERATOR)],
         random_variables={_COOKIE: definitions.name},
         mounts=[_JOB_SCRIPT, _JOB_PROGRAM, _JOB_TLS],
+        image_volumes=[_DATA_FOLDER],
         depends_on=dict.fromkeys(hosts, "service_started"),
         runs_once=True,
     )

@@ -1,4 +1,4 @@
-"""Tests the folders that release 0.11.0 has written. The JSON file has the lines of their files, with their designs."""
+"""Tests the folders of releases 0.11 and 0.12. Each JSON file has the lines of their files, with their designs."""
 
 import json
 from pathlib import Path
@@ -10,12 +10,12 @@ from tests.support.repositories import write
 from tests.tools.compose.designs import render
 
 FOLDERS = json.loads(Path(__file__).with_name("folders_of_0_11.json").read_text())
+FOLDERS_OF_0_12 = json.loads(Path(__file__).with_name("folders_of_0_12.json").read_text())
 pytestmark = [pytest.mark.every_case, pytest.mark.parametrize("product", FOLDERS)]
 
 
-@pytest.fixture(autouse=True)
-def _folder(product, tmp_path):
-    write({path: "".join(f"{line}\n" for line in lines) for path, lines in FOLDERS[product].items()}, tmp_path)
+def restore(folder):
+    write({path: "".join(f"{line}\n" for line in lines) for path, lines in folder.items()}, Path.cwd())
 
 
 def names_that_hold_data():
@@ -24,17 +24,30 @@ def names_that_hold_data():
     return project["name"], project["volumes"], {series: numbers[series] for series in numbers if "node" in series}
 
 
-def test_the_folder_is_still_proved(run):
+@pytest.mark.parametrize("folders", [FOLDERS, FOLDERS_OF_0_12], ids=["0.11", "0.12"])
+def test_the_folder_is_still_proved(run, product, folders):
+    restore(folders[product])
     code, output, _ = run("check", "topology.yaml")
     assert code == 0
     assert "\nProved: " in output
     assert "The deployment matches its design" in output
 
 
-def test_the_next_run_keeps_the_volumes_and_says_first_that_clients_need_certificates(run):
+def test_the_next_run_keeps_the_volumes_and_says_first_that_clients_need_certificates(run, product):
+    restore(FOLDERS[product])
     before = names_that_hold_data()
     output = render(run).out
     assert output.splitlines()[1].startswith("The brokers now require TLS and a certificate.")
     assert "and checked them against the design" in output
     assert "new certificate authority" not in output
+    assert names_that_hold_data() == before
+
+
+def test_a_folder_of_0_12_keeps_its_volumes_and_restarts_its_brokers(run, product):
+    restore(FOLDERS_OF_0_12[product])
+    before = names_that_hold_data()
+    result = render(run)
+    assert result.code == 0
+    assert "and checked them against the design" in result.out
+    assert "The next start restarts `shop" in result.out
     assert names_that_hold_data() == before

@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 from cryptography.hazmat.primitives.serialization import pkcs12
 
+from momlint.tools.compose.text import rendered
 from tests.deployments.designs.round_trip import check, round_trip
 from tests.support.timing import HANG_SECONDS
 from tests.tools.compose.designs import contents
@@ -131,6 +132,19 @@ def test_two_workers_share_a_key_store_that_a_later_run_keeps(run):
     assert len(certificates) == 1
     written(run, text)
     assert contents() == first
+
+
+@pytest.mark.parametrize("hosts", ["up down", "down up", "down down up"])
+def test_a_worker_starts_if_any_source_has_an_address(hosts, tmp_path):
+    # Like Alpine's, this getent gives up at the first name that it cannot find.
+    tools = "getent() { shift; for name; do [ $name = up ] || return 2; echo up; done; }; sleep() { exit 9; }"
+    script = rendered("kafka/run-worker.sh.j2").replace("/tmp/", f"{tmp_path}/")
+    command = ["sh", "-c", f"{tools}\n{script}", "run-worker.sh", "echo", "started"]
+    options = {"capture_output": True, "text": True, "timeout": HANG_SECONDS}
+    started = subprocess.run(command, env={**os.environ, "SOURCE_HOSTS": hosts}, check=True, **options)
+    assert started.stdout == "started\n"
+    without = hosts.replace("up", "down")
+    assert subprocess.run(command, env={**os.environ, "SOURCE_HOSTS": without}, check=False, **options).returncode == 9
 
 
 def test_a_worker_ends_if_it_finds_no_name_of_its_source(tmp_path):

@@ -37,7 +37,7 @@ def commands(tmp_path):
     def one_round(step, plan, state, *, settings="", listed=""):
         brokers = (f"k{id_}:9092 (id: {id_} rack: {rack} isFenced: false) -> (" for id_, rack in RACKS.items())
         answers = {
-            "broker-api-versions": "\n".join(brokers),
+            "clusterapi-versions": "\n".join(brokers),
             "configs--describe": settings,
             "topics--list": listed,
             "topics--describe": "\n".join(state),

@@ -53,6 +53,16 @@ _STRIMZI_CLUSTERS = Operator(
     has_links=False,
 )
 _TOOLS = {"kafka-topics": "translate_topics", "kafka-configs": "translate_configs", "kafka-acls": "translate_acls"}
+#: The digest of each ``run-worker.sh`` that ``render`` has written.
+_WORKER_SCRIPTS = (
+    "2280e3e48483d6cc0172087c12a031a26e29d300fbbc34db4c098a78de652bac",
+    "6e4eb97a4dabedfe4b9744cce5c937a1f36611a8152c1076fcc09bb1d27f9538",
+)
+#: That of each ``apply-plan.sh``.
+_WRITTEN_JOBS = (
+    "a03d759d58469e9582fbacb1fbef4cbe9cc2bfcadf708ff34c7c5c23ecb72d9b",
+    "7c4fe32993eb2870d0bcf1e73f38e3e37216197df57d37567b2643e031efe8d7",
+)
 _TOOL_PROGRAMS = {tool + suffix: function for tool, function in _TOOLS.items() for suffix in ("", ".sh")}
 #: The name under which a script's calls have the job of a written folder.
 JOB_TOOL = "momlint-kafka-job"
@@ -92,12 +102,8 @@ PACKAGING = Packaging(
         apis=(f"{__name__}.api:API",),
         servers={program + suffix: server for program, server in _SERVERS.items() for suffix in ("", ".sh")},
         launchers="connect-(?:mirror|distributed).*",
-        # Each ``run-worker.sh`` that ``render`` has written.
-        supervisors=("2280e3e48483d6cc0172087c12a031a26e29d300fbbc34db4c098a78de652bac",),
-        # Each ``apply-plan.sh`` that it has written.
-        written_programs={
-            "a03d759d58469e9582fbacb1fbef4cbe9cc2bfcadf708ff34c7c5c23ecb72d9b": f"{__name__}.written_plan:run_job"
-        },
+        supervisors=_WORKER_SCRIPTS,
+        written_programs=dict.fromkeys(_WRITTEN_JOBS, f"{__name__}.written_plan:run_job"),
         queries=r"curl\b.*/connectors|.*\bkafka-topics\b.* --(?:list|describe)\b",
         succeeding=r"nc .*\b8083\b|(?:curl|wget) .*(?::8083|/connectors|/connector-plugins)/?(?!\S)"
         r"|.*\b(?:cub (?:kafka|zk)-ready|kafka-broker-api-versions|kafka-topics\b.* --create)\b",
