@@ -12,6 +12,7 @@ import shlex
 import socket
 import subprocess
 import sys
+from abc import ABC, abstractmethod
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import ExitStack
 from pathlib import Path
@@ -61,28 +62,107 @@ while True:
 """
 
 
-class Sandbox:
+class Network(ABC):
+    """Connects to containers, lists their connections and separates them. Its processes end when `stack` closes."""
+
+    def __init__(self, stack: ExitStack) -> None:
+        self._stack = stack
+        self._socket_servers: dict[str, socket.socket] = {}
+
+    def connect(self, client: str, server: str, port: int, seconds: float) -> socket.socket:
+        """Return a TCP connection from one container to another, with a timeout. Raise `OSError` if it fails."""
+        if client not in self._socket_servers:
+            self._socket_servers[client], theirs = socket.socketpair()
+            self._stack.enter_context(self._socket_servers[client])
+            with theirs:
+                command = [*self._enter(client), sys.executable, "-IS", "-c", _SOCKET_SERVER]
+                self._spawn(command, stdin=theirs)
+        self._socket_servers[client].send(b"?")
+        _, (descriptor,), _, _ = socket.recv_fds(self._socket_servers[client], 1, 1)
+        connection = socket.socket(fileno=descriptor)
+        try:
+            connection.settimeout(seconds)
+            connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            connection.connect((self._addresses([server])[0], port))
+        except OSError:
+            connection.close()
+            raise
+        return connection
+
+    def peers(self, service: str, port: int | None = None) -> list[str]:
+        """Return the service at the other end of each established connection of a container, or of those to a port."""
+        names = {address: name for name, addresses in self._addresses_by_name().items() for address in addresses}
+        peers = []
+        for table in self._tcp_tables(service):
+            for line in table.splitlines()[1:]:
+                _, _, remote, state, *_ = line.split()
+                # The table of IPv6 has the IPv4 address in its last eight digits.
+                address, remote_port = (int(part[-8:], 16) for part in remote.split(":"))
+                if state == _ESTABLISHED and port in (None, remote_port):
+                    peers.append(names.get(socket.inet_ntoa(address.to_bytes(4, sys.byteorder)), service))
+        return peers
+
+    def cut(self, first: Collection[str], second: Collection[str]) -> None:
+        """Separate two sets of containers. Their open connections break at once, and not after a timeout."""
+        self._route("replace", first, second)
+        for services, others in ((first, second), (second, first)):
+            for service in services:
+                for address in self._addresses(others):
+                    command = [*self._enter(service), program("ss"), "--kill", "--tcp", "dst", address]
+                    subprocess.run(command, stdout=subprocess.DEVNULL, check=True, timeout=HANG_SECONDS)
+
+    def join(self, first: Collection[str], second: Collection[str]) -> None:
+        """Repair a `cut`."""
+        self._route("delete", first, second)
+
+    def _route(self, verb: str, first: Collection[str], second: Collection[str]) -> None:
+        for services, others in ((first, second), (second, first)):
+            for service in services:
+                routes = [f"route {verb} unreachable {address}" for address in self._addresses(others)]
+                configure(self._enter(service), routes)
+
+    def _spawn(self, command: Sequence[str], **options: Any) -> subprocess.Popen[str]:
+        process = self._stack.enter_context(subprocess.Popen(command, text=True, **options))
+        self._stack.callback(process.kill)
+        return process
+
+    def _addresses(self, names: Collection[str]) -> list[str]:
+        return [address for name, own in self._addresses_by_name().items() if name in names for address in own]
+
+    @abstractmethod
+    def _addresses_by_name(self) -> dict[str, list[str]]:
+        """Return the addresses of each container."""
+
+    @abstractmethod
+    def _enter(self, service: str) -> list[str]:
+        """Return the command that runs a program of the host in the network namespace of a container."""
+
+    @abstractmethod
+    def _tcp_tables(self, service: str) -> list[str]:
+        """Return the texts of a container's ``/proc/net/tcp`` and ``/proc/net/tcp6``."""
+
+
+class Sandbox(Network):
     """The containers of one Compose project. They and their processes end when `stack` closes.
 
     Each container sees the host's programs and the folders `shared`, and can change none of them.
     """
 
     def __init__(self, services: Sequence[Service], shared: Sequence[Path], folder: Path, stack: ExitStack) -> None:
+        super().__init__(stack)
         self._services = list(services)
         self._networks = sorted({network for service in services for network in service.networks})
-        self._stack = stack
         self._root = folder / "root"
         self._root.mkdir()
         self._shared = list(shared)
         self._volumes = folder / "volumes"
         self._volumes.mkdir()
-        self._socket_servers: dict[str, socket.socket] = {}
         self._nameless: frozenset[str] = frozenset()
         self._forwarder: subprocess.Popen[str] | None = None
         volumes = ["mount", "-t", "tmpfs", "tmpfs", str(self._volumes)]
         self._outer = self._hold([*outer_namespace(), "--mount"], [volumes])
         bridges = range(len(self._networks))
-        self._configure(self._outer, [f"link add name bridge{number} up type bridge" for number in bridges])
+        configure(enter_namespace(self._outer), [f"link add name bridge{number} up type bridge" for number in bridges])
         self._holders: dict[str, int] = {}
         for service in services:
             self._create(service)
@@ -172,59 +252,14 @@ class Sandbox:
         assert forwarder.stdout.readline() == "ready\n"
         self._forwarder = forwarder
 
-    def connect(self, client: str, server: str, port: int, seconds: float) -> socket.socket:
-        """Return a TCP connection from one container to another, with a timeout. Raise `OSError` if it fails."""
-        if client not in self._socket_servers:
-            self._socket_servers[client], theirs = socket.socketpair()
-            self._stack.enter_context(self._socket_servers[client])
-            with theirs:
-                command = [*enter_namespace(self._holders[client]), sys.executable, "-IS", "-c", _SOCKET_SERVER]
-                self._spawn(command, stdin=theirs)
-        self._socket_servers[client].send(b"?")
-        _, (descriptor,), _, _ = socket.recv_fds(self._socket_servers[client], 1, 1)
-        connection = socket.socket(fileno=descriptor)
-        try:
-            connection.settimeout(seconds)
-            connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            connection.connect((self._addresses([server])[0], port))
-        except OSError:
-            connection.close()
-            raise
-        return connection
+    def _enter(self, service: str) -> list[str]:
+        return enter_namespace(self._holders[service])
 
-    def peers(self, service: str, port: int | None = None) -> list[str]:
-        """Return the service at the other end of each established connection of a container, or of those to a port."""
-        names = {address: other.name for other in self._services for address in self._addresses([other.name])}
-        peers = []
-        for table in Path(f"/proc/{self._holders[service]}/net").glob("tcp*"):
-            for line in table.read_text().splitlines()[1:]:
-                _, _, remote, state, *_ = line.split()
-                # The table of IPv6 has the IPv4 address in its last eight digits.
-                address, remote_port = (int(part[-8:], 16) for part in remote.split(":"))
-                if state == _ESTABLISHED and port in (None, remote_port):
-                    peers.append(names.get(socket.inet_ntoa(address.to_bytes(4, sys.byteorder)), service))
-        return peers
+    def _tcp_tables(self, service: str) -> list[str]:
+        return [table.read_text() for table in Path(f"/proc/{self._holders[service]}/net").glob("tcp*")]
 
-    def cut(self, first: Collection[str], second: Collection[str]) -> None:
-        """Separate two sets of containers. Their open connections break at once, and not after a timeout."""
-        self._route("replace", first, second)
-        for services, others in ((first, second), (second, first)):
-            for service in services:
-                self._run(service, [["ss", "--kill", "--tcp", "dst", address] for address in self._addresses(others)])
-
-    def join(self, first: Collection[str], second: Collection[str]) -> None:
-        """Repair a `cut`."""
-        self._route("delete", first, second)
-
-    def _route(self, verb: str, first: Collection[str], second: Collection[str]) -> None:
-        for services, others in ((first, second), (second, first)):
-            for service in services:
-                routes = [f"route {verb} unreachable {address}" for address in self._addresses(others)]
-                self._configure(self._holders[service], routes)
-
-    def _addresses(self, names: Collection[str]) -> list[str]:
-        services = [service for service in self._services if service.name in names]
-        return [self._address(service, network) for service in services for network in sorted(service.networks)]
+    def _addresses_by_name(self) -> dict[str, list[str]]:
+        return {own.name: [self._address(own, network) for network in sorted(own.networks)] for own in self._services}
 
     def _run(self, service: str, commands: Sequence[Sequence[str]]) -> None:
         """Run the host's programs in the namespaces of a container."""
@@ -243,8 +278,8 @@ class Sandbox:
             outside.append(f"link add name v{holder}n{number} up master bridge{number} type veth {peer}")
             inside.append(f"address add {self._address(service, network)}/24 dev eth{number}")
             inside.append(f"link set eth{number} up")
-        self._configure(self._outer, outside)
-        self._configure(holder, inside)
+        configure(enter_namespace(self._outer), outside)
+        configure(enter_namespace(holder), inside)
         self.write(service.name, self._system_files(service))
 
     def _system_files(self, service: Service) -> dict[str, str | None]:
@@ -287,15 +322,11 @@ class Sandbox:
         assert answer == "ready\n", answer
         return holder.pid
 
-    def _configure(self, holder: int, ip_commands: Sequence[str]) -> None:
-        batch = "".join(f"{command}\n" for command in ip_commands)
-        command = [*enter_namespace(holder), program("ip"), "-batch", "-"]
-        subprocess.run(command, input=batch, text=True, check=True, timeout=HANG_SECONDS)
 
-    def _spawn(self, command: Sequence[str], **options: Any) -> subprocess.Popen[str]:
-        process = self._stack.enter_context(subprocess.Popen(command, text=True, **options))
-        self._stack.callback(process.kill)
-        return process
+def configure(enter: Sequence[str], ip_commands: Sequence[str]) -> None:
+    """Run commands of ``ip`` in the network namespace that the command `enter` enters."""
+    batch = "".join(f"{command}\n" for command in ip_commands)
+    subprocess.run([*enter, program("ip"), "-batch", "-"], input=batch, text=True, check=True, timeout=HANG_SECONDS)
 
 
 def outer_namespace() -> list[str]:

@@ -21,6 +21,8 @@ from concurrent.futures import ProcessPoolExecutor, as_completed
 from pathlib import Path
 
 from tests.brokers.trials.designs import drawn, expanded, shrunk_design, write_design, write_starter
+from tests.brokers.trials.docker_project import DockerProject
+from tests.brokers.trials.project import Project
 from tests.brokers.trials.promises import NotProvedError
 from tests.brokers.trials.trial import run_trial, write_files
 
@@ -40,7 +42,14 @@ def _outcome(name: str, options: argparse.Namespace) -> str:
         printed = "" if options.written else write_files(design, written)
         command = printed if kind == "starter" else ""
         fault = run_trial(
-            design, folder, written=written, command=command, seed=options.seed, most=options.most, every=options.every
+            design,
+            folder,
+            written=written,
+            command=command,
+            seed=options.seed,
+            most=options.most,
+            every=options.every,
+            project_kind=DockerProject if options.docker else Project,
         )
     except NotProvedError as refusal:
         print(f"{name}: not run: {str(refusal).strip().splitlines()[:1]}", flush=True)
@@ -59,6 +68,7 @@ def main() -> int:
     """Return 1 if a design breaks a promise, or its trial crashes."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("designs", nargs="+")
+    parser.add_argument("--docker", action="store_true", help="use Docker, and not the sandbox")
     parser.add_argument("--written", type=Path, help="run the files in this folder, instead of writing them")
     parser.add_argument("--keep", type=Path, default=Path("build/trials"), help="the folder for files and logs")
     parser.add_argument("--jobs", type=int, default=1, help="the trials that run at once")

@@ -17,6 +17,7 @@ from tests.brokers.edits.namespaces import outer_namespace
 from tests.brokers.processes import program
 from tests.brokers.trials.clients import Clients
 from tests.brokers.trials.designs import drawn, write_design, write_starter
+from tests.brokers.trials.images import MOSQUITTO_SERVER, NATS_SERVER
 from tests.brokers.trials.project import Project
 from tests.brokers.trials.promises import Promises
 from tests.brokers.trials.trial import PRODUCTS, Fault, run_trial, write_files
@@ -100,7 +101,7 @@ def side_by_side(
     """
     # These skip the tests if something is missing, which another process cannot do.
     outer_namespace()
-    for name in ("docker-compose", "mosquitto-2.0.20", "nats-server-2.15.3", "nats", *programs):
+    for name in ("docker-compose", MOSQUITTO_SERVER, NATS_SERVER, "nats", *programs):
         program(name)
     folders = request.getfixturevalue("tmp_path_factory")
     items = [item for item in request.session.items if item.path == request.path]

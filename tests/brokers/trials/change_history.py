@@ -55,6 +55,8 @@ class History:
         self.deployments: list[Deployment] = []
         #: Whether the last successful ``render`` has named a step that needs ``--allow-loss``.
         self.asks_for_loss = False
+        #: Whether an earlier release has written the first folder.
+        self.is_upgrade = False
         self._repository = folder / "repository"
         self._written = self._repository / "deploy"
         self._repository.mkdir()
@@ -68,6 +70,12 @@ class History:
         for path, text in files.items():
             (self._repository / path).parent.mkdir(parents=True, exist_ok=True)
             (self._repository / path).write_text(text)
+        if "secrets/" in files.get("deploy/.gitignore", ""):
+            # No key is stored with the tests. The same design gives the same logins.
+            status, output = run_render(self._repository / DESIGN_FILE, self.folder / "with-secrets")
+            assert status == 0, output
+            shutil.move(self.folder / "with-secrets" / "secrets", self._written)
+        self.is_upgrade = True
         self._latest = Promises(self._keep(files[DESIGN_FILE]))
         self._undeployed.append((self._latest, "the folder of an earlier release"))
 

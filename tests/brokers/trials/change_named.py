@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from itertools import islice
 
 #: The keys for which a word in capitals stands.
 _KEYS = {
@@ -181,6 +182,12 @@ def named_designs(product: str) -> Iterator[str]:
             assert old in design, f"{description}: the design has no {old!r}"
             design = design.replace(old, new)
         yield f"# {description}{_written_out(design)}"
+
+
+def small_designs(product: str) -> list[str]:
+    """Return the first design of a product's series with one server for each broker, and then its first change."""
+    designs = islice(named_designs(product), 2)
+    return [design.replace("1..3", "1..1").replace("replicas: 2", "replicas: 1") for design in designs]
 
 
 def _written_out(design: str) -> str:

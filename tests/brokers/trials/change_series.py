@@ -1,4 +1,4 @@
-"""Supplies the series of a trial of changes: random ones, hand-written ones, and the upgrades from release 0.11."""
+"""Supplies the series of a trial of changes: random ones, hand-written ones, and the upgrades of earlier folders."""
 
 from __future__ import annotations
 
@@ -11,16 +11,17 @@ from typing import Any
 
 from tests.brokers.trials.change_edits import EDITS, Editor
 from tests.brokers.trials.change_history import DESIGN_FILE, History
-from tests.brokers.trials.change_named import named_designs
+from tests.brokers.trials.change_named import named_designs, small_designs
 from tests.brokers.trials.designs import is_proved, random_design
 from tests.brokers.trials.promises import NotProvedError
 
 #: The most servers of a first design. Its changes may add two.
 MOST_SERVERS = {"mosquitto": 7, "nats": 7, "rabbitmq": 4, "kafka": 4}
-#: The folders of release 0.11. Each JSON file has the lines of their files, with their designs.
+#: The folders of releases 0.11 and 0.12. Each JSON file has the lines of their files, with their designs.
 OLD_FOLDERS = {
     "starter": Path(__file__).with_name("starters_of_0_11.json"),
     "pair": Path(__file__).parents[2] / "tools" / "compose" / "folders_of_0_11.json",
+    "pair-0.12": Path(__file__).parents[2] / "tools" / "compose" / "folders_of_0_12.json",
 }
 #: How often one, two and three designs are rendered before a start.
 _RENDERINGS = {1: 6, 2: 3, 3: 1}
@@ -36,6 +37,8 @@ def render_series(history: History, series: str | Iterable[str], *, starts: int,
     kind, _, argument = series.partition(":")
     if kind == "named":
         written_series(history, named_designs(argument))
+    elif kind == "small":
+        written_series(history, small_designs(argument))
     elif kind in OLD_FOLDERS:
         upgrade_series(history, old_files(kind, argument))
     elif argument.isdigit():
@@ -97,13 +100,13 @@ def written_series(history: History, designs: Iterable[str]) -> None:
 
 
 def old_files(kind: str, product: str) -> dict[str, str]:
-    """Return the text of each file of a folder of release 0.11, and of its design."""
+    """Return the text of each file of a folder of an earlier release, and of its design."""
     folder = json.loads(OLD_FOLDERS[kind].read_text())[product]
     return {path: "".join(f"{line}\n" for line in lines) for path, lines in folder.items()}
 
 
 def upgrade_series(history: History, files: dict[str, str]) -> None:
-    """Start a folder of release 0.11, and render its design again. Take a second step if ``render`` asks for one."""
+    """Start an earlier release's folder, and render its design again. Take a second step if ``render`` asks for one."""
     history.restore(files)
     history.deploy()
     history.render(files[DESIGN_FILE], "upgrade")

@@ -10,7 +10,7 @@ from __future__ import annotations
 import logging
 import random
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import ExitStack
 from typing import NamedTuple
 
@@ -18,8 +18,9 @@ from momlint.model.topology.resolved import Topic
 from tests.brokers.trials.change_history import Deployment, History
 from tests.brokers.trials.clients import Clients, Reader
 from tests.brokers.trials.credentials import Credentials
-from tests.brokers.trials.project import Applied, Project
+from tests.brokers.trials.project import Project
 from tests.brokers.trials.promises import Flow, Promises, subscribed
+from tests.brokers.trials.running_project import Applied
 from tests.brokers.trials.trial import PRODUCTS, BrokenPromiseError, Fault, Route, Trial
 
 #: The messages of each flow that wait at each place.
@@ -73,10 +74,15 @@ class ChangeTrial(Trial):
         #: The readers that have got each text.
         self._readers_of: dict[str, set[Reader]] = defaultdict(set)
 
-    def start_first(self) -> None:
-        """Start the first folder. One of release 0.11 promises nothing until its links have connected."""
+    def start_first(self, check: Callable[[], None] | None = None) -> None:
+        """Start the first folder. One of release 0.11 promises nothing until its links have connected.
+
+        `check` runs before any client has connected.
+        """
         self._begin("start")
         self._up(awaits_jobs=not self._project.has_logins)
+        if check:
+            check()
         if self._project.has_logins:
             self._try_first_messages()
         else:
@@ -97,7 +103,7 @@ class ChangeTrial(Trial):
         applied = self._project.apply(deployment.folder)
         _log.info("%s", applied)
         for first, second in sides:
-            self._project.sandbox.join(first, second)
+            self._project.network.join(first, second)
         self._change_promises(deployment.designs[-1])
         interruptions = self._project.interruptions.total()
         self._up(interrupts=interrupts)
@@ -116,6 +122,21 @@ class ChangeTrial(Trial):
         interruptions = self._project.interruptions.total() - interruptions
         exempt = len(waiting) - len(owed)
         return Start(deployment.description, applied, len(owed), exempt, repeats.total(), interruptions)
+
+    def try_interruption(self, stage: str, interrupt: Callable[[], object]) -> None:
+        """Leave messages waiting, and call a function that stops some services and starts them. No message is lost."""
+        self._begin(f"waiting messages before {stage}")
+        waiting, sides = self._leave_messages()
+        self._pause(self._clients.unsaved_seconds)
+        self._begin(stage)
+        self._clients.disconnect()
+        interrupt()
+        for first, second in sides:
+            self._project.network.join(first, second)
+        self._collect_waiting(waiting)
+        self._settle()
+        self._try_routes()
+        _log.info("%d waiting messages have arrived", len(waiting))
 
     def try_second_start(self, deployment: Deployment) -> None:
         """Start the running folder again. Only its jobs may run, and they may break no route and repeat nothing."""

@@ -26,6 +26,7 @@ from tests.brokers.trials.change_history import History, RenderError
 from tests.brokers.trials.change_series import render_series
 from tests.brokers.trials.change_trial import Outcome, run_series
 from tests.brokers.trials.designs import expanded
+from tests.brokers.trials.docker_trial import run_on_docker
 from tests.brokers.trials.promises import NotProvedError
 
 _SERIES = ("whole", "with a refusal", "failed", "crashed", "not run")
@@ -37,7 +38,9 @@ def _counts(name: str, options: argparse.Namespace) -> Counter[str]:
     try:
         render_series(history, name, starts=options.starts, most_servers=options.servers)
         outcome = Outcome(None, [])
-        if not options.dry:
+        if options.docker:
+            outcome = run_on_docker(history, most=options.most)
+        elif not options.dry:
             outcome = run_series(history, seed=options.seed, most=options.most, interrupts=options.interrupt)
     except RenderError as error:
         outcome = Outcome(error.args[0], [])
@@ -78,6 +81,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("series", nargs="+")
     parser.add_argument("--dry", action="store_true", help="only render, and start no broker")
+    parser.add_argument("--docker", action="store_true", help="use Docker, and also restart the containers")
     parser.add_argument("--interrupt", action="store_true", help="kill each job of a change several times")
     parser.add_argument("--most", type=int, help="the most failures, and links with an outage, after each change")
     parser.add_argument("--starts", type=int, default=3, help="the starts of a random series, after its first")

@@ -12,8 +12,8 @@ from typing import NamedTuple, Protocol
 
 from momlint.analysers.bridged.plan.logins import application_login
 from tests.brokers.trials.credentials import Credentials
-from tests.brokers.trials.project import Project
 from tests.brokers.trials.promises import Promises
+from tests.brokers.trials.running_project import RunningProject
 from tests.support.timing import HANG_SECONDS
 
 #: A client tries again if it gets no answer in this time.
@@ -65,8 +65,10 @@ class Clients(ABC):
     outage_seconds = 3.0
     #: Whether each subscriber stores its messages in a session of its own, which no other filter can read.
     has_own_sessions = False
+    #: For how long a crash can lose an acknowledged message, as the verdict says.
+    unsaved_seconds = 0.0
 
-    def __init__(self, promises: Promises, project: Project) -> None:
+    def __init__(self, promises: Promises, project: RunningProject) -> None:
         self.promises = promises
         self.project = project
         #: The last error of each client, for the report of a fault.
@@ -90,7 +92,7 @@ class Clients(ABC):
 
     def are_connected(self, first: str, second: str) -> bool:
         """Return whether a server of one broker has a connection to a server of another."""
-        peers = {peer for name in self.services_of(first) for peer in self.project.sandbox.peers(name)}
+        peers = {peer for name in self.services_of(first) for peer in self.project.network.peers(name)}
         return not peers.isdisjoint(self.services_of(second))
 
     def application(self, broker: str) -> Credentials:
@@ -230,7 +232,7 @@ class SocketClients(Clients):
     #: Whether TLS starts before the first byte of the protocol.
     uses_tls = False
 
-    def __init__(self, promises: Promises, project: Project) -> None:
+    def __init__(self, promises: Promises, project: RunningProject) -> None:
         super().__init__(promises, project)
         self._readers: list[Reader] = []
         self._open: dict[Reader | tuple[str, str], tuple[Stream, Connection]] = {}

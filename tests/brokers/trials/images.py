@@ -16,11 +16,14 @@ from functools import cache
 from pathlib import Path
 from typing import Literal
 
+from momlint.model.facts.images import PROGRAMS
 from tests.brokers import rabbitmq
 from tests.brokers.java import JavaProgram, java
 from tests.brokers.processes import program
 from tests.support.jars import jar_folder
 
+#: The names of the host's servers that have the releases of the trials.
+MOSQUITTO_SERVER, NATS_SERVER = (f"{name}-{PROGRAMS[name].tested}" for name in ("mosquitto", "nats-server"))
 #: Each JVM lists its classes here, unless they are archived already.
 CLASS_LIST = "/tmp/classes.txt"
 _BROKERS = Path(__file__).parents[1]
@@ -40,17 +43,20 @@ _KAFKA_PROGRAMS = {
     "kafka-server-start": "kafka.Kafka",
     "kafka-console-producer": "org.apache.kafka.tools.ConsoleProducer",
 }
-_KAFKA_TOOLS = {
+KAFKA_TOOLS = {
     "kafka-topics": "org.apache.kafka.tools.TopicCommand",
     "kafka-acls": "org.apache.kafka.tools.AclCommand",
     "kafka-reassign-partitions": "org.apache.kafka.tools.reassign.ReassignPartitionsCommand",
     "kafka-configs": "org.apache.kafka.tools.ConfigCommand",
     "kafka-broker-api-versions": "org.apache.kafka.tools.BrokerApiVersionsCommand",
+    "kafka-cluster": "org.apache.kafka.tools.ClusterTool",
 }
+#: The line with which the script of a deprecated tool begins.
+KAFKA_WARNINGS = {"kafka-broker-api-versions": "echo 'WARNING: this tool is deprecated.' >&2\n"}
 #: Passes a command to ``KafkaTools.java``. That JVM ends with the job, so each run has a folder with its start time.
 _KAFKA_TOOL = """\
 #!/bin/sh
-folder=/tmp/tools-$(cut -d " " -f 22 /proc/1/stat)
+{warning}folder=/tmp/tools-$(cut -d " " -f 22 /proc/1/stat)
 if [ ! -d $folder ]; then
   mkdir $folder && mkfifo $folder/request $folder/status
   {java} $folder >&2 &
@@ -155,7 +161,7 @@ def _script(*command: str) -> str:
 
 def _mosquitto() -> Image:
     # Debian's build resolves names in the background, and its bridges fail over differently from the image's.
-    server = Path(program("mosquitto-2.0.20")).resolve()
+    server = Path(program(MOSQUITTO_SERVER)).resolve()
     return Image(
         command=(str(server), "-c", "/mosquitto/config/mosquitto.conf"),
         # Mosquitto changes from root to this user when it starts.
@@ -170,7 +176,7 @@ def _mosquitto() -> Image:
 
 
 def _nats() -> Image:
-    server = Path(program("nats-server-2.15.3"))
+    server = Path(program(NATS_SERVER))
     return Image(
         entrypoint=("/nats-server",),
         command=("--config", "nats-server.conf"),
@@ -183,7 +189,7 @@ def _nats() -> Image:
 
 
 def _nats_box() -> Image:
-    client = Path(program("nats"))
+    client, jq = Path(program("nats")), Path(program("jq")).resolve()
     return Image(
         working_dir="/root",
         environment={"HOME": "/root"},
@@ -191,9 +197,10 @@ def _nats_box() -> Image:
             "/root": None,
             "/etc/passwd": "root:x:0:0:root:/root:/bin/sh\n",
             f"{_PROGRAMS}/nats": _script(str(client)),
+            f"{_PROGRAMS}/jq": _script(str(jq)),
             f"{_PROGRAMS}/nc": _NETCAT,
         },
-        shared=(client.parent,),
+        shared=(client.parent, jq.parents[1]),
     )
 
 
@@ -264,8 +271,8 @@ def _kafka() -> Image:
         **dict.fromkeys(["/mnt/shared/config", "/opt/kafka/config", "/var/lib/kafka/data"]),
         **{f"/opt/kafka/bin/{name}.sh": _script(*kafka, main) for name, main in _KAFKA_PROGRAMS.items()},
         **{
-            f"/opt/kafka/bin/{name}.sh": _KAFKA_TOOL.format(java=tools, main=main)
-            for name, main in _KAFKA_TOOLS.items()
+            f"/opt/kafka/bin/{name}.sh": _KAFKA_TOOL.format(java=tools, main=main, warning=KAFKA_WARNINGS.get(name, ""))
+            for name, main in KAFKA_TOOLS.items()
         },
         "/opt/kafka/bin/connect-mirror-maker.sh": _script(*java_command(mirror_program())),
         "/etc/kafka/docker/run": _KAFKA_RUN.format(java=shlex.join(kafka)),

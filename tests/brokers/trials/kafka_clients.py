@@ -22,8 +22,9 @@ from tests.brokers.trials.images import (
     mirror_program,
     tools_program,
 )
-from tests.brokers.trials.project import CLIENTS, FOLDER, Project
+from tests.brokers.trials.project import Project
 from tests.brokers.trials.promises import Promises, outage_seconds, subscribed
+from tests.brokers.trials.running_project import CLIENTS, RunningProject
 from tests.support.timing import HANG_SECONDS
 
 _PRODUCER_TIMEOUTS = {
@@ -55,7 +56,7 @@ class KafkaClients(Clients):
 
     patience_seconds = 240.0
 
-    def __init__(self, promises: Promises, project: Project) -> None:
+    def __init__(self, promises: Promises, project: RunningProject) -> None:
         super().__init__(promises, project)
         self._program = JavaProgram(Path(__file__).with_name("KafkaTrialClients.java"), "kafka-4")
         self._names: dict[Reader, str] = {}
@@ -67,11 +68,10 @@ class KafkaClients(Clients):
         self._topic_counts: list[str] = []
         self._counted_at = 0.0
         self._own_topics = (f"own{number}" for number in count())
+        command = java_command(self._program) if isinstance(project, Project) else self._program.command()
         with project.log_path(CLIENTS).open("w") as log:
             streams = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": log}
-            self._process = project.sandbox.start(
-                CLIENTS, ["env", "-C", FOLDER, *java_command(self._program)], **streams
-            )
+            self._process = project.start_on_host(command, **streams)
 
     def services(self, server: str) -> list[str]:
         """Return the services of a server. A broker without members has one for each replica."""
@@ -271,7 +271,8 @@ class KafkaClients(Clients):
         return self.errors[cluster] == "done"
 
     def close(self) -> None:
-        self._archive_classes()
+        if isinstance(self.project, Project):
+            self._archive_classes()
         self._process.kill()
 
     def _start_reader(self, reader: Reader, settings: Mapping[str, object], command: str = "read") -> None:

@@ -10,10 +10,11 @@ from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, closing
 from functools import partial
 
+from momlint.model.facts.product_settings import MOSQUITTO_SAVE_SECONDS
 from tests.brokers.trials.clients import ANSWER_SECONDS, Attempt, Batch, Reader, SocketClients, Stream
 from tests.brokers.trials.credentials import Credentials
-from tests.brokers.trials.project import Project
 from tests.brokers.trials.promises import Promises
+from tests.brokers.trials.running_project import RunningProject
 
 _CONNECT, _CONNACK, _PUBLISH, _PUBACK, _SUBSCRIBE, _SUBACK, _PINGREQ, _PINGRESP = 1, 2, 3, 4, 8, 9, 12, 13
 _UNSUBSCRIBE, _UNSUBACK = 10, 11
@@ -114,8 +115,9 @@ class MosquittoClients(SocketClients):
     patience_seconds = 45.0
     outage_seconds = 6.0
     has_own_sessions = True
+    unsaved_seconds = MOSQUITTO_SAVE_SECONDS + 2
 
-    def __init__(self, promises: Promises, project: Project) -> None:
+    def __init__(self, promises: Promises, project: RunningProject) -> None:
         super().__init__(promises, project)
         #: A subscriber keeps its settings, and so its session, after the design has lost its filter.
         self._settings: dict[Reader, dict[str, str]] = {}
@@ -231,5 +233,5 @@ class MosquittoClients(SocketClients):
         bridges = self._bridges(service)
         returning = [bridge for bridge in bridges if "round_robin true" not in bridge]
         first_hosts = Counter(re.search(r"(?m)^address(?:es)? ([^:\s]+)", bridge)[1] for bridge in returning)
-        peers = Counter(self.project.sandbox.peers(service, _LINK_PORT if self.project.has_logins else self.plain_port))
+        peers = Counter(self.project.network.peers(service, _LINK_PORT if self.project.has_logins else self.plain_port))
         return peers.total() == len(bridges) and first_hosts <= peers

@@ -6,12 +6,9 @@ the background: `Project.wait` starts, checks and restarts the services while it
 
 from __future__ import annotations
 
-import json
 import os
 import re
-import shutil
 import signal
-import socket
 import stat
 import subprocess
 import time
@@ -19,60 +16,28 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any
 
 import networkx as nx
 
-from momlint.analysers.bridged.plan.logins import OPERATOR, Login
-from momlint.tools.compose.certificates import Authority, new_authority
-from momlint.tools.compose.project import Certificate
 from tests.brokers.edits.compose import Service
 from tests.brokers.edits.namespaces import Sandbox
-from tests.brokers.edits.unloaded_clock import UnloadedClock
 from tests.brokers.processes import program
-from tests.brokers.trials.credentials import Credentials
 from tests.brokers.trials.images import busybox_tools, image_of, with_test_timeouts
+from tests.brokers.trials.running_project import CLIENTS, Applied, RunningProject, resolved_services, with_descendants
 from tests.support.timing import HANG_SECONDS
 
-#: The container of the test's clients. It stands for the Docker host too, and has the written folder at `FOLDER`.
-CLIENTS = "trial-clients"
+#: The container `CLIENTS` stands for the Docker host, and has the written folder here.
 FOLDER = "/project"
 _HONOURED_KEYS = {"image", "command", "entrypoint", "environment", "hostname", "networks", "volumes", "working_dir"}
-_HONOURED_KEYS |= {"depends_on", "healthcheck", "restart", "ports", "user", "labels", "stop_grace_period"}
+_HONOURED_KEYS |= {"depends_on", "healthcheck", "restart", "ports", "user", "labels", "stop_grace_period", "logging"}
 #: The pause before a health check or a restart.
 _PAUSE_SECONDS = 1.0
-_POLL_SECONDS = 0.2
 _UNIT_SECONDS = {"h": 3600, "m": 60, "s": 1, "ms": 0.001}
 #: An interrupted job gets this time for its first run, and each later run is longer by this factor.
 _FIRST_RUN_SECONDS, _RUN_GROWTH = 0.3, 1.7
 #: The most runs of an interrupted job that end because it has printed something new.
 _MOST_INTERRUPTIONS_BY_OUTPUT = 4
-
-
-class Applied(NamedTuple):
-    """What a start does to the services. `killed` are those that did not end within their grace period."""
-
-    added: list[str]
-    recreated: list[str]
-    removed: list[str]
-    killed: list[str]
-
-
-def resolved_services(folder: Path) -> dict[str, dict[str, Any]]:
-    """Return the services of a project in their long form, with the full names of volumes. No variable is set."""
-    command = [program("docker-compose"), "config", "--format", "json"]
-    result = subprocess.run(
-        command, cwd=folder, env={}, capture_output=True, text=True, timeout=HANG_SECONDS, check=False
-    )
-    assert result.returncode == 0, result.stderr
-    # Compose doubles each dollar sign, so that its output is a Compose file again.
-    project = json.loads(result.stdout.replace("$$", "$"))
-    for keys in project["services"].values():
-        keys.setdefault("labels", {})["com.docker.compose.project"] = project["name"]
-        for volume in keys.get("volumes", ()):
-            if volume["type"] == "volume":
-                volume["source"] = project["volumes"][volume["source"]]["name"]
-    return project["services"]
 
 
 def _definition(keys: dict[str, Any]) -> dict[str, Any]:
@@ -83,18 +48,6 @@ def _definition(keys: dict[str, Any]) -> dict[str, Any]:
 def _grace_seconds(keys: dict[str, Any]) -> float:
     parts = re.findall(r"([\d.]+)([a-z]+)", keys.get("stop_grace_period", "10s"))
     return sum(float(amount) * _UNIT_SECONDS[unit] for amount, unit in parts)
-
-
-def _with_descendants(process_id: int) -> Iterator[int]:
-    """Yield a process and those that it has started. A job's shell only sleeps while its tools wait for a processor."""
-    yield process_id
-    try:
-        children = Path(f"/proc/{process_id}/task/{process_id}/children").read_text().split()
-    except (FileNotFoundError, ProcessLookupError):
-        # The process has ended.
-        return
-    for child in children:
-        yield from _with_descendants(int(child))
 
 
 def _service(name: str, keys: dict[str, Any], folder: Path) -> Service:
@@ -126,23 +79,20 @@ def _service(name: str, keys: dict[str, Any], folder: Path) -> Service:
     )
 
 
-class Project:
-    """The containers of the project in the folder `written`. They run on a copy in `folder`, beside their logs."""
+class Project(RunningProject):
+    """A project in the sandbox, with the memory and the timeouts of a test."""
 
     def __init__(self, written: Path, folder: Path, stack: ExitStack) -> None:
-        self._folder = folder.resolve()
-        self._files = self._folder / "project"
-        self._copied: set[Path] = set()
-        self._copy(written)
-        self._define(resolved_services(self._files))
+        super().__init__(written, folder)
+        self._define(self._keys)
         networks = frozenset().union(*(service.networks for service in self.services.values()))
         clients = Service(CLIENTS, "", (), {}, {FOLDER: "."}, frozenset([CLIENTS]), networks, FOLDER)
         self.sandbox = Sandbox([*self.services.values(), clients], self._shared(), self._folder, stack)
+        self.network = self.sandbox
         self._create(clients, {path: text for image in self._images for path, text in image.files.items()})
         if ports := self.published_ports():
             self.sandbox.publish(CLIENTS, ports)
         self._restarts: Counter[str] = Counter()
-        self._clock = UnloadedClock()
         self._processes: dict[str, subprocess.Popen[str]] = {}
         self._health_checks: dict[str, subprocess.Popen[str]] = {}
         self._healthy: set[str] = set()
@@ -150,14 +100,7 @@ class Project:
         #: The containers that have ended, and that start again as they are.
         self._ended: set[str] = set()
         self._supervised_at = 0.0
-        #: How often each service has started, and how often `up` has killed each job.
-        self.launches: Counter[str] = Counter()
-        self.interruptions: Counter[str] = Counter()
-
-    @property
-    def has_logins(self) -> bool:
-        """Return whether the folder has certificates. One of release 0.11 has none."""
-        return (self._files / "secrets").is_dir()
+        self.launches = Counter()
 
     def apply(self, written: Path) -> Applied:
         """Begin ``docker compose up --remove-orphans`` in a changed folder. `up` then starts whatever does not run.
@@ -185,24 +128,10 @@ class Project:
         self._update_names()
         return Applied(sorted(new.keys() - old.keys()), changed, removed, killed)
 
-    def wait(self, is_done: Callable[[], object], seconds: float, poll_seconds: float = _POLL_SECONDS) -> bool:
-        """Run the project until a condition holds. Return False after `seconds` on the `UnloadedClock`."""
-        hung_at, deadline = time.monotonic() + 2 * HANG_SECONDS, self.now() + seconds
-        while True:
-            self._supervise()
-            if is_done():
-                return True
-            if self.now() > deadline:
-                return False
-            assert time.monotonic() < hung_at, f"the project hangs: {self.last_lines()}"
-            time.sleep(poll_seconds)
-
     def up(self, seconds: float, *, awaits_jobs: bool = False, interrupts: bool = False) -> bool:
         """Run the project until ``docker compose up --wait`` would return, and return whether that succeeds.
 
         Compose waits for the end of a service only if another depends on that. All others must run, and be healthy.
-        `awaits_jobs` is for a project without such a service. `interrupts` kills each job several times before it
-        ends, and runs it again.
         """
         awaited = {
             other
@@ -230,15 +159,6 @@ class Project:
             self._interrupt_jobs(has_returned, 3 * seconds)
         return self.wait(has_returned, seconds) and is_up()
 
-    def pause(self, seconds: float, is_done: Callable[[], object] = lambda: False) -> None:
-        """Run the project for some elapsed seconds, or until a condition holds. No fault may depend on its end."""
-        until = time.monotonic() + seconds
-        self.wait(lambda: is_done() or time.monotonic() > until, HANG_SECONDS)
-
-    def now(self) -> float:
-        """Return the seconds for which the project has run, without its or its clients' waits for a processor."""
-        return self._clock.read(self._process_ids())
-
     def has_started(self) -> bool:
         """Return whether each service has started."""
         return self._processes.keys() == self.services.keys()
@@ -248,15 +168,9 @@ class Project:
         return name in self._processes and self._processes[name].poll() == 0
 
     def is_running(self, name: str) -> bool:
-        """Return whether a service has started and not exited."""
         return name in self._processes and self._processes[name].poll() is None
 
-    def jobs(self) -> list[str]:
-        """Return the services that are meant to exit, such as those that create topics."""
-        return [name for name, keys in self._keys.items() if keys.get("restart", "").startswith("on-failure")]
-
     def kill(self, names: Iterable[str], signal_number: int = signal.SIGKILL) -> None:
-        """Stop some services at once. They stay down until `start`."""
         names = list(names)
         self._stopped.update(names)
         self._signal(names, signal_number)
@@ -278,100 +192,28 @@ class Project:
             self._launch(name)
 
     def run(self, name: str, command: Sequence[str], **streams: Any) -> subprocess.Popen[str]:
-        """Start a command in the container of a service, with its user and its variables."""
         service = self.services[name]
         image = image_of(service.image)
         assert image.shell or command[0] in image.files, f"{service.image} has no program {command[0]}"
         options = {"stdin": subprocess.DEVNULL, "env": service.environment, **streams}
         return self.sandbox.start_as(name, self._user(name), service.working_dir, command, **options)
 
-    def run_on_host(self, line: str) -> subprocess.CompletedProcess[str]:
-        """Run a line of a shell in the written folder, on a host with the usual clients. `stdout` has all output."""
-        folders = [image.client_path for image in self._images if image.client_path]
-        folders += (image.path for image in self._images)
-        environment = {"PATH": ":".join(folders), "HOME": "/tmp", "USER": "root", "LANG": "C.UTF-8"}
-        log = self.log_path("host")
-        with log.open("w") as output:
-            streams = {"stdin": subprocess.DEVNULL, "stdout": output, "stderr": output}
-            process = self.sandbox.start_as(CLIENTS, 0, FOLDER, ["/bin/sh", "-c", line], env=environment, **streams)
-        self.wait(lambda: process.poll() is not None, HANG_SECONDS)
-        return subprocess.CompletedProcess(line, process.wait(0), log.read_text(errors="replace"))
-
-    def published_ports(self) -> dict[int, tuple[str, int]]:
-        """Return the service and its port behind each port of the host."""
-        ports = ((name, port) for name, keys in self._keys.items() for port in keys.get("ports", ()))
-        return {int(port["published"]): (name, port["target"]) for name, port in ports}
-
-    def credentials(self, login: str) -> Credentials:
-        """Return the written files of the login of a client, a link or a server."""
-        certificates = sorted(self._files.glob(f"secrets/*/*/{login}.pem"))
-        certificates += self._files.glob(f"earlier/*/{login}.pem")
-        assert certificates, f"the project has no login {login}"
-        return Credentials(certificates[0], certificates[0].with_name("ca.crt"), certificates[0].parent)
-
-    def stranger(self, login: str) -> Credentials:
-        """Return a certificate with the name of a login, from the authority of another project."""
-        own, folder = self.credentials(login), self._files / "strangers" / login
-        if not folder.exists():
-            shutil.copytree(own.folder, folder)
-            pem = Authority(new_authority()).issue(Certificate(Login(login, "application")))
-            (folder / f"{login}.pem").write_bytes(pem)
-        return Credentials(folder / f"{login}.pem", own.authority, folder)
-
-    def link_logins(self, names: Iterable[str]) -> dict[str, Credentials]:
-        """Return the logins of the links that some services dial. Their files stay after the services have gone."""
-        logins = {}
-        for path in (path for name in names for path in self.mounted_files(name) if path.suffix == ".pem"):
-            if path.stem != OPERATOR.name and not path.stem.startswith("server-"):
-                folder = shutil.copytree(path.parent, self._files / "earlier" / path.stem, dirs_exist_ok=True)
-                logins[path.stem] = Credentials(folder / path.name, folder / "ca.crt", folder)
-        return logins
-
-    def anonymous(self) -> Credentials:
-        """Return the files of a client that trusts the brokers, and has no certificate."""
-        authority = min(self._files.glob("secrets/*/*/ca.crt"))
-        return Credentials(None, authority, authority.parent)
+    def start_on_host(self, command: Sequence[str], **options: Any) -> subprocess.Popen[str]:
+        return self.sandbox.start(CLIENTS, ["/usr/bin/env", "-C", FOLDER, *command], **options)
 
     def on_host(self, path: Path) -> str:
-        """Return the path that a file of the written folder has in the clients' container."""
         return f"{FOLDER}/{path.relative_to(self._files)}"
 
-    def connect(self, name: str, port: int, seconds: float) -> socket.socket:
-        """Connect the clients' container to a service, or raise `OSError`."""
-        return self.sandbox.connect(CLIENTS, name, port, seconds)
-
-    def mounted_files(self, name: str) -> list[Path]:
-        """Return the project's files that a service can read."""
-        sources = [self._files / source for source in self.services[name].mounts.values() if source]
-        return [path for source in sources for path in (source, *sorted(source.rglob("*"))) if path.is_file()]
-
-    def log_path(self, name: str) -> Path:
-        """Return the file with all output of a service."""
-        return self._folder / f"{name}.log"
-
     def last_lines(self) -> dict[str, list[str]]:
-        """Return the end of the log of each service that has started and exited."""
         exited = [name for name in self._processes if not self.is_running(name)]
         return {name: self.log_path(name).read_text(errors="replace").splitlines()[-4:] for name in exited}
 
-    def _copy(self, written: Path) -> None:
-        """Bring the copy up to date. Like ``render``, replace a changed file, and do not write into it."""
-        paths = {path.relative_to(written) for path in (written, *written.rglob("*"))}
-        for path in sorted(self._copied - paths, reverse=True):
-            (shutil.rmtree if (self._files / path).is_dir() else os.remove)(self._files / path)
-        for path in sorted(paths):
-            source, copy = written / path, self._files / path
-            if source.is_dir():
-                copy.mkdir(parents=True, exist_ok=True)
-            else:
-                content = source.read_bytes()
-                if path.parts[0] != "secrets":
-                    content = with_test_timeouts(path.name, content.decode()).encode()
-                if not copy.exists() or copy.read_bytes() != content:
-                    (self._folder / "next").write_bytes(content)
-                    (self._folder / "next").replace(copy)
-            shutil.copymode(source, copy)
-        self._copied = paths
+    def _client_folders(self) -> list[str]:
+        folders = [image.client_path for image in self._images if image.client_path]
+        return [*folders, *(image.path for image in self._images)]
+
+    def _adapted(self, name: str, text: str) -> str:
+        return with_test_timeouts(name, text)
 
     def _define(self, services: dict[str, dict[str, Any]]) -> None:
         self._keys = services
@@ -471,7 +313,7 @@ class Project:
         yield os.getpid()
         for name in self._processes:
             for main in self._main_process(name):
-                yield from _with_descendants(main)
+                yield from with_descendants(main)
 
     def _main_process(self, name: str) -> list[int]:
         """Return the id of the process that runs the command of a service, if there is one."""

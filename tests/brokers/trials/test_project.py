@@ -7,7 +7,8 @@ import pytest
 import yaml
 
 from tests.brokers.edits import unloaded_clock
-from tests.brokers.trials.project import Applied, Project
+from tests.brokers.trials.project import Project
+from tests.brokers.trials.running_project import Applied
 from tests.support.timing import HANG_SECONDS
 
 pytestmark = pytest.mark.slow

@@ -39,6 +39,7 @@ from tests.brokers.trials.promises import (
     subscribed,
 )
 from tests.brokers.trials.rabbitmq_clients import RabbitClients
+from tests.brokers.trials.running_project import RunningProject
 
 PRODUCTS = {"mosquitto": MosquittoClients, "nats": NatsClients, "rabbitmq": RabbitClients, "kafka": KafkaClients}
 #: The messages of each flow in one round.
@@ -418,12 +419,12 @@ class Trial:
     def _cut(self, links: Iterable[tuple[str, str]]) -> None:
         for link in links:
             for sides in self._clients.link_sides(*link):
-                self._project.sandbox.cut(*sides)
+                self._project.network.cut(*sides)
 
     def _join(self, links: Iterable[tuple[str, str]]) -> None:
         for link in links:
             for sides in self._clients.link_sides(*link):
-                self._project.sandbox.join(*sides)
+                self._project.network.join(*sides)
 
     def _wait(self, is_done: Callable[[], object], seconds: float | None = None) -> bool:
         return self._project.wait(lambda: self._receive() or is_done(), seconds or self._clients.patience_seconds)
@@ -503,21 +504,22 @@ def run_trial(
     most: int | None = None,
     every: bool = False,
     restarts: bool = False,
-    client_kind: Callable[[Promises, Project], Clients] | None = None,
+    client_kind: Callable[[Promises, RunningProject], Clients] | None = None,
+    project_kind: Callable[[Path, Path, ExitStack], RunningProject] = Project,
 ) -> Fault | None:
     """Return the first promise that a design breaks. `folder` gets its files and the logs of its services.
 
     `written` is a folder that has the files already. `seed` chooses among alike servers and links, unless `every` of
     them is to fail. `most` limits the number of failures, and that of the links with an outage. With `restarts`, both
     ends of a link restart during its outage. `client_kind` replaces the product's usual clients. `command` is
-    the printed one, if it publishes to a topic with a subscriber.
+    the printed one, if it publishes to a topic with a subscriber. `project_kind` runs the containers.
     """
     promises = Promises(design)
     if written is None:
         written = folder / "written"
         write_files(design, written)
     with ExitStack() as stack:
-        clients = (client_kind or PRODUCTS[promises.product])(promises, Project(written, folder, stack))
+        clients = (client_kind or PRODUCTS[promises.product])(promises, project_kind(written, folder, stack))
         stack.callback(clients.close)
         trial = Trial(promises, clients)
         try:

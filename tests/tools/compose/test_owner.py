@@ -6,7 +6,7 @@ from typing import NamedTuple
 import pytest
 import yaml
 
-from tests.brokers.trials.project import resolved_services
+from tests.brokers.trials.running_project import resolved_services
 from tests.tools.compose.designs import contents, render
 
 
@@ -62,7 +62,9 @@ def starter_with_settings(run, product):
 def lines_of(service):
     """Return the variables of a service, and the lines of the owner's files that it mounts."""
     lines = {f"{name}={value}" for name, value in service.get("environment", {}).items()}
-    for source in (Path(volume["source"]) for volume in service["volumes"] if "/overrides/" in volume["source"]):
+    for source in (
+        Path(volume["source"]) for volume in service["volumes"] if "/overrides/" in volume.get("source", "")
+    ):
         for file in source.iterdir() if source.is_dir() else [source]:
             lines.update(file.read_text().splitlines())
     return lines

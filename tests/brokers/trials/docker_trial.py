@@ -1,0 +1,99 @@
+"""Runs a series under Docker, and then does to its containers what a host and an operator do.
+
+    outcome = run_on_docker(history)
+
+README.md lists the stages.
+"""
+
+from __future__ import annotations
+
+import logging
+import random
+import re
+from collections.abc import Iterator
+from contextlib import ExitStack
+from functools import partial
+
+from tests.brokers.trials.change_history import History
+from tests.brokers.trials.change_trial import ChangeTrial, Outcome
+from tests.brokers.trials.docker_project import DockerProject
+from tests.brokers.trials.trial import PRODUCTS, BrokenPromiseError
+
+#: How each product, a shell's tool and a JVM mark an error, or the use of something deprecated.
+_COMPLAINT = re.compile(
+    r"\bERROR\b|\bFATAL\b|\[(?:ERR|FTL|error|critical)\]|\bError\b|^chown: |^Exception|[Ww]arning.*deprecated|WARNING:"
+)
+#: Brokers start side by side, so a link may dial before its peer listens. It then tries again.
+_EARLY_DIAL = re.compile(r"Error (?:trying to connect|connecting to explicit gateway|creating bridge)")
+_log = logging.getLogger(__name__)
+
+
+def run_on_docker(history: History, *, most: int | None = 0, is_brief: bool = False) -> Outcome:
+    """Start each deployment of a history in turn, and interrupt the last.
+
+    `most` is as in `run_series`. A brief trial omits the interruptions, and so does an upgrade.
+    """
+    first, *later = history.deployments
+    starts = []
+    with ExitStack() as stack:
+        project = DockerProject(first.folder, history.folder, stack)
+        clients = PRODUCTS[first.designs[-1].product](first.designs[-1], project)
+        stack.callback(clients.close)
+        trial = ChangeTrial(first.designs[-1], clients)
+        try:
+            trial.start_first(check=None if history.is_upgrade else partial(_refuse_complaints, project))
+            for deployment in later:
+                starts.append(trial.try_change(deployment, interrupts=False))
+                _log.info("%s", starts[-1])
+                trial.try_faults(random.Random(0), most)
+            brokers = [clients.services_of(broker) for broker in clients.promises.brokers]
+            if faults := list(_untidy_containers(project, {name for services in brokers for name in services})):
+                raise BrokenPromiseError("untidy", "; ".join(faults))
+            if not (is_brief or history.is_upgrade):
+                for services in brokers:
+                    trial.try_interruption(f"killed {services[0]}", partial(_kill_and_start, project, services[0]))
+                trial.try_interruption("restart", partial(_compose, project, "restart"))
+                trial.try_interruption("down and up", partial(_down_and_up, project, 2 * clients.patience_seconds))
+        except BrokenPromiseError as broken:
+            return Outcome(trial.fault_of(broken), starts)
+    return Outcome(None, starts)
+
+
+def _refuse_complaints(project: DockerProject) -> None:
+    complaints = []
+    for name, text in project.logs().items():
+        for line in text.splitlines():
+            if _COMPLAINT.search(line) and not _EARLY_DIAL.search(line):
+                complaints.append(f"{name}: {line}")
+    if complaints:
+        raise BrokenPromiseError("logged an error", f"{len(complaints)} lines, such as {complaints[:5]}")
+
+
+def _untidy_containers(project: DockerProject, brokers: set[str]) -> Iterator[str]:
+    """Yield each way in which a container burdens its host, as the engine reports it."""
+    for name, container in project.containers().items():
+        for mount in container["Mounts"]:
+            if re.fullmatch("[0-9a-f]{64}", mount.get("Name", "")):
+                yield f"{name} has an anonymous volume at {mount['Destination']}"
+        if "max-size" not in container["HostConfig"]["LogConfig"]["Config"]:
+            yield f"the log of {name} has no limit"
+        if name in brokers and "Health" not in container["State"]:
+            yield f"{name} has no health check"
+        if name in brokers and "StopTimeout" not in container["Config"]:
+            yield f"{name} has only the default time to stop"
+
+
+def _kill_and_start(project: DockerProject, name: str) -> None:
+    project.kill([name])
+    project.start([name])
+
+
+def _compose(project: DockerProject, command: str) -> None:
+    if not project.compose(command):
+        raise BrokenPromiseError("no start", str(project.last_lines()))
+
+
+def _down_and_up(project: DockerProject, seconds: float) -> None:
+    _compose(project, "down")
+    if not project.up(seconds):
+        raise BrokenPromiseError("no start", str(project.last_lines()))
