@@ -74,15 +74,14 @@ class ChangeTrial(Trial):
         #: The readers that have got each text.
         self._readers_of: dict[str, set[Reader]] = defaultdict(set)
 
-    def start_first(self, check: Callable[[], None] | None = None) -> None:
+    def start_first(self, after_up: Callable[[], object] = lambda: None) -> None:
         """Start the first folder. One of release 0.11 promises nothing until its links have connected.
 
-        `check` runs before any client has connected.
+        `after_up` runs before any client has connected.
         """
         self._begin("start")
         self._up(awaits_jobs=not self._project.has_logins)
-        if check:
-            check()
+        after_up()
         if self._project.has_logins:
             self._try_first_messages()
         else:

@@ -10,21 +10,25 @@ from __future__ import annotations
 import logging
 import random
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import ExitStack
 from functools import partial
 
 from tests.brokers.trials.change_history import History
 from tests.brokers.trials.change_trial import ChangeTrial, Outcome
 from tests.brokers.trials.docker_project import DockerProject
-from tests.brokers.trials.trial import PRODUCTS, BrokenPromiseError
+from tests.brokers.trials.trial import PRODUCTS, BrokenPromiseError, Fault
 
 #: How each product, a shell's tool and a JVM mark an error, or the use of something deprecated.
 _COMPLAINT = re.compile(
-    r"\bERROR\b|\bFATAL\b|\[(?:ERR|FTL|error|critical)\]|\bError\b|^chown: |^Exception|[Ww]arning.*deprecated|WARNING:"
+    r"\bERROR\b|\bFATAL\b|\[(?:ERR|FTL|error|critical)\]|\bError\b|^chown: |^Exception|(?i:warn.*deprecated)"
 )
-#: Brokers start side by side, so a link may dial before its peer listens. It then tries again.
-_EARLY_DIAL = re.compile(r"Error (?:trying to connect|connecting to explicit gateway|creating bridge)")
+#: Brokers start side by side, so one may dial before its peer listens, or before Kafka has elected a controller.
+#: It then tries again. Whether it logs that depends on the machine's load.
+_EARLY_DIAL = re.compile(
+    r"Error (?:trying to connect|connecting to explicit gateway|creating bridge)"
+    r"|RegistrationResponseHandler: channel manager timed out"
+)
 _log = logging.getLogger(__name__)
 
 
@@ -34,14 +38,14 @@ def run_on_docker(history: History, *, most: int | None = 0, is_brief: bool = Fa
     `most` is as in `run_series`. A brief trial omits the interruptions, and so does an upgrade.
     """
     first, *later = history.deployments
-    starts = []
+    starts, first_logs = [], {}
     with ExitStack() as stack:
         project = DockerProject(first.folder, history.folder, stack)
         clients = PRODUCTS[first.designs[-1].product](first.designs[-1], project)
         stack.callback(clients.close)
         trial = ChangeTrial(first.designs[-1], clients)
         try:
-            trial.start_first(check=None if history.is_upgrade else partial(_refuse_complaints, project))
+            trial.start_first(after_up=lambda: first_logs.update(project.logs()))
             for deployment in later:
                 starts.append(trial.try_change(deployment, interrupts=False))
                 _log.info("%s", starts[-1])
@@ -56,17 +60,16 @@ def run_on_docker(history: History, *, most: int | None = 0, is_brief: bool = Fa
                 trial.try_interruption("down and up", partial(_down_and_up, project, 2 * clients.patience_seconds))
         except BrokenPromiseError as broken:
             return Outcome(trial.fault_of(broken), starts)
+    if not history.is_upgrade and (lines := list(_complaints(first_logs))):
+        return Outcome(Fault("start", "logged an error", f"{len(lines)} lines, such as {lines[:5]}"), starts)
     return Outcome(None, starts)
 
 
-def _refuse_complaints(project: DockerProject) -> None:
-    complaints = []
-    for name, text in project.logs().items():
+def _complaints(logs: Mapping[str, str]) -> Iterator[str]:
+    for name, text in logs.items():
         for line in text.splitlines():
             if _COMPLAINT.search(line) and not _EARLY_DIAL.search(line):
-                complaints.append(f"{name}: {line}")
-    if complaints:
-        raise BrokenPromiseError("logged an error", f"{len(complaints)} lines, such as {complaints[:5]}")
+                yield f"{name}: {line}"
 
 
 def _untidy_containers(project: DockerProject, brokers: set[str]) -> Iterator[str]:

@@ -60,7 +60,8 @@ def _service(name: str, keys: dict[str, Any], folder: Path) -> Service:
     else:
         command = (*keys["entrypoint"], *(keys.get("command") or ()))
     mounts, volumes = {}, {}
-    for volume in keys.get("volumes", ()):
+    # A container's own files are in memory already.
+    for volume in (volume for volume in keys.get("volumes", ()) if volume["type"] != "tmpfs"):
         mounts[volume["target"]] = os.path.relpath(volume["source"], folder) if volume["type"] == "bind" else None
         if volume["type"] == "volume":
             volumes[volume["target"]] = volume["source"]
