@@ -36,6 +36,12 @@ def follow_the_readme(momlint, folder):
     assert "--base" in done(momlint, "check", "--help", cwd=folder)
     misspelt = run(momlint, "check", "--bsae", cwd=folder)
     assert (misspelt.returncode, "--base" in misspelt.stderr) == (2, True)
+    incomplete = run(momlint, "render", cwd=folder)
+    assert (incomplete.returncode, "--to" in incomplete.stderr, "internal error" in incomplete.stderr) == (
+        2,
+        True,
+        False,
+    )
 
 
 @pytest.mark.release

@@ -3,7 +3,11 @@
 from __future__ import annotations
 
 import ipaddress
+import os
 import secrets
+import ssl
+import tempfile
+from collections import deque
 from collections.abc import Sequence
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
@@ -16,16 +20,25 @@ from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.hazmat.primitives.serialization import pkcs12
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
+from momlint.base.shell_words import shell_path
 from momlint.tools.compose.project import Certificate
 
 _LIFETIME: Final = timedelta(days=3653)
 #: The clock of a virtual machine, such as Docker Desktop's, can be behind after a sleep.
 _CLOCK_TOLERANCE: Final = timedelta(days=1)
 _LOCAL_HOSTS: Final = ("localhost", "127.0.0.1")
+#: The options of ``openssl req -x509`` for an authority that strict clients accept.
+_AUTHORITY_OPTIONS: Final = (
+    f"-days {_LIFETIME.days} -addext basicConstraints=critical,CA:TRUE -addext keyUsage=critical,keyCertSign,cRLSign"
+)
 
 
 class InvalidPem(Exception):
     """A file cannot be used. The argument is a clause that says why."""
+
+
+class RejectedAuthority(InvalidPem):
+    """A strict peer rejects the certificates that an authority signs."""
 
 
 class Authority:
@@ -52,6 +65,30 @@ class Authority:
         builder = builder.add_extension(_key_usage(is_authority=False), critical=True)
         return _pem(key, builder.sign(self._key, hashes.SHA256()))
 
+    def require_accepted(self, pem: bytes) -> None:
+        """Raise `RejectedAuthority` unless a strict peer that trusts `certificates` accepts a result of `issue`.
+
+        OpenSSL decides in a handshake, with the strict mode of Python 3.13. It also wants a root, as Mosquitto does.
+        """
+        certificate = _certificate_in(pem)
+        usages = certificate.extensions.get_extension_for_class(x509.ExtendedKeyUsage).value
+        try:
+            if ExtendedKeyUsageOID.SERVER_AUTH in usages:
+                _shake_hands(pem, self.certificates, is_server=True)
+            _shake_hands(pem, self.certificates, is_server=False)
+        except ssl.SSLError as error:
+            reason = error.verify_message if isinstance(error, ssl.SSLCertVerificationError) else error.reason
+            raise RejectedAuthority(f'strict clients reject the certificates that it signs, with "{reason}"') from None
+
+    def renewal_command(self, file: str, new_file: str) -> str:
+        """Return a command that makes a right authority with the same key and name. Issued certificates stay valid."""
+        file, new_file = shell_path(file), shell_path(new_file)
+        key_id = (self._key_id.key_identifier or b"").hex()
+        identifiers = f"-addext subjectKeyIdentifier={key_id} -addext authorityKeyIdentifier=none"
+        request = f"openssl x509 -x509toreq -in {file} -key {file}"
+        signing = f"openssl req -x509 -in /dev/stdin -key {file} {_AUTHORITY_OPTIONS} {identifiers}"
+        return f"(openssl pkey -in {file}; {request} | {signing}) > {new_file}"
+
     def has_issued(self, pem: bytes) -> bool:
         """Return whether it has signed the certificate in a file."""
         try:
@@ -69,6 +106,14 @@ def new_authority() -> bytes:
     builder = builder.add_extension(_key_usage(is_authority=True), critical=True)
     builder = builder.add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), critical=False)
     return _pem(key, builder.sign(key, hashes.SHA256()))
+
+
+def creation_command(file: str) -> str:
+    """Return a command for OpenSSL 3 that makes a right authority."""
+    file = shell_path(file)
+    return (
+        f"openssl req -x509 -newkey rsa:3072 -nodes -subj /CN=brokers {_AUTHORITY_OPTIONS} -keyout {file} -out {file}"
+    )
 
 
 def self_signed(wanted: Certificate) -> bytes:
@@ -99,6 +144,34 @@ def missing_hosts(pem: bytes, hosts: Sequence[str]) -> list[str]:
         if isinstance(extension.value, x509.SubjectAlternativeName):
             listed = {str(name.value).lower() for name in extension.value}
     return [host for host in hosts if host.lower() not in listed]
+
+
+def _shake_hands(pem: bytes, trusted: bytes, *, is_server: bool) -> None:
+    """Show a certificate to a strict peer, in memory. Raises `ssl.SSLError` if the peer rejects it."""
+    client, server = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    client.check_hostname, client.verify_mode = False, ssl.CERT_NONE
+    # `ssl` loads a key only from a file, so that file gets a password that nobody keeps.
+    password, encoding = secrets.token_hex(32).encode(), serialization.Encoding.PEM
+    encryption = serialization.BestAvailableEncryption(password)
+    key = _key_in(pem).private_bytes(encoding, serialization.PrivateFormat.PKCS8, encryption)
+    with tempfile.TemporaryDirectory(prefix="momlint-") as folder:
+        file = os.path.join(folder, "peer.pem")
+        with open(file, "wb") as stream:
+            stream.write(key + public_part(pem))
+        for context in (client, server):
+            context.load_cert_chain(file, password=password)
+    peer = client if is_server else server
+    peer.verify_mode, peer.verify_flags = ssl.CERT_REQUIRED, ssl.VERIFY_X509_STRICT
+    peer.set_ciphers("DEFAULT:@SECLEVEL=2")  # Python's level, whatever the system's configuration says.
+    peer.load_verify_locations(cadata=trusted.decode())
+    to_client, to_server = ssl.MemoryBIO(), ssl.MemoryBIO()
+    waiting = deque([client.wrap_bio(to_client, to_server), server.wrap_bio(to_server, to_client, server_side=True)])
+    while waiting:
+        end = waiting.popleft()
+        try:
+            end.do_handshake()
+        except ssl.SSLWantReadError:
+            waiting.append(end)
 
 
 def _key_in(pem: bytes) -> ec.EllipticCurvePrivateKey | rsa.RSAPrivateKey:

@@ -17,7 +17,7 @@ import hashlib
 import json
 import os
 import secrets
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Final
@@ -27,7 +27,7 @@ from momlint.base.phrasing import listed
 from momlint.base.writing import atomic_replacement
 from momlint.model.written_files import digest
 from momlint.tools.compose import certificates
-from momlint.tools.compose.certificates import Authority, InvalidPem
+from momlint.tools.compose.certificates import Authority, InvalidPem, RejectedAuthority
 from momlint.tools.compose.folder import Folder
 from momlint.tools.compose.project import (
     AUTHORITY_FILE,
@@ -41,6 +41,9 @@ from momlint.tools.compose.project import (
 )
 
 _AUTHORITY: Final = f"{SECRETS_FOLDER}/authority/ca.pem"
+#: Where an advised command writes, so that it overwrites no key.
+_NEXT_AUTHORITY: Final = f"{SECRETS_FOLDER}/authority/new.pem"
+_START_AGAIN: Final = f"remove `{SECRETS_FOLDER}`, and give all brokers and clients the new files"
 _SETTINGS_LIST: Final = f"{SECRETS_FOLDER}/settings.json"
 #: These get the usual modes under any umask. The mode of ``secrets/`` itself keeps other users out.
 _ENTRIES: Final = (".gitignore", "settings.json", "authority", "variables", "random")
@@ -108,6 +111,7 @@ class _Maker:
         self._folders += (service.secrets_folder for service in project.services if service.secrets_folder)
         for wanted, paths in holders.values():
             self._add_certificate(wanted, paths)
+        self._note_rejected_authority(holders.values())
         for holder in self._folders:
             if self._content(f"{holder}/{AUTHORITY_FILE}") is None:
                 self._put(f"{holder}/{AUTHORITY_FILE}", self._authority.certificates)
@@ -139,10 +143,10 @@ class _Maker:
     def _authority(self) -> Authority:
         pem = self._content(_AUTHORITY)
         if pem is None:
-            if any(self._folder.own_content(f"{holder}/{AUTHORITY_FILE}") for holder in self._folders):
+            if self._has_trusting_peers():
                 raise UsageError(
                     f"nothing was written, because a new certificate needs {self._folder.located(_AUTHORITY)}",
-                    f"restore that file; or remove `{SECRETS_FOLDER}`, and give all brokers and clients the new files",
+                    f"restore that file; or {_START_AGAIN}",
                 )
             pem = certificates.new_authority()
             self._contents[_AUTHORITY] = pem
@@ -152,6 +156,49 @@ class _Maker:
             return Authority(pem)
         except InvalidPem as error:
             raise self._unusable(_AUTHORITY, error) from None
+
+    def _has_trusting_peers(self) -> bool:
+        """Return whether an earlier run has given a service or a client an authority to trust."""
+        return any(self._folder.own_content(f"{holder}/{AUTHORITY_FILE}") for holder in self._folders)
+
+    def _issue(self, wanted: Certificate) -> bytes:
+        """Return a new key with a certificate that strict clients accept."""
+        pem = self._authority.issue(wanted)
+        if not self.update.has_new_authority:
+            try:
+                self._authority.require_accepted(pem)
+            except RejectedAuthority as error:
+                problem = f"nothing was written, because {self._folder.located(_AUTHORITY)} cannot be used: {error}"
+                raise UsageError(problem, *self._remedy()) from None
+        return pem
+
+    def _note_rejected_authority(self, holders: Iterable[tuple[Certificate, list[str]]]) -> None:
+        """Say so if strict clients reject the authority of a kept certificate. Its brokers may be running well."""
+        if self.update.has_new_authority or self._content(_AUTHORITY) is None:
+            return
+        try:
+            authority = Authority(self._content(_AUTHORITY) or b"")
+        except InvalidPem:
+            return  # The file may lack its key until a new certificate needs it.
+        kept = [wanted for wanted, paths in holders if authority.has_issued(self._content(paths[0]) or b"")]
+        if kept:
+            try:
+                authority.require_accepted(authority.issue(max(kept, key=lambda wanted: bool(wanted.hosts))))
+            except RejectedAuthority as error:
+                advice, *others = self._remedy()
+                self.update.notes += (f"Kept your authority, but {error}. To correct that, {advice}", *others)
+
+    def _remedy(self) -> list[str]:
+        """Return the lines that say how to replace a rejected authority."""
+        file, new_file = self._folder.located(_AUTHORITY), self._folder.located(_NEXT_AUTHORITY)
+        replacing = f"replace it with the {os.path.basename(new_file)} of this command for OpenSSL 3"
+        if not self._has_trusting_peers():
+            return [f"remove it so that momlint makes one, or {replacing}:", certificates.creation_command(new_file)]
+        return [
+            f"{replacing}, which keeps its key, and remove each {AUTHORITY_FILE} that has the old one:",
+            self._authority.renewal_command(file, new_file),
+            f"if its key is too weak, {_START_AGAIN}",
+        ]
 
     # Certificates
 
@@ -163,7 +210,7 @@ class _Maker:
         if usable:
             pem = self._content(usable[0]) or b""
         else:
-            pem = certificates.self_signed(wanted) if wanted.is_self_signed else self._authority.issue(wanted)
+            pem = certificates.self_signed(wanted) if wanted.is_self_signed else self._issue(wanted)
         for path in set(paths).difference(usable):
             self._put(path, pem)
 

@@ -12,7 +12,7 @@ from momlint.analysers.bridged.plan.logins import OPERATOR, application_login, i
 from momlint.base.errors import UsageError
 from momlint.tools.compose.certificates import Authority, new_authority
 from momlint.tools.compose.folder import Folder
-from momlint.tools.compose.project import Certificate, Client, Project, Service, Trusted
+from momlint.tools.compose.project import Certificate, Client, KeyStore, Project, Service, Trusted
 from momlint.tools.compose.secret_files import secrets_update, write_secrets
 from tests.brokers.processes import program
 from tests.tools.compose.designs import contents
@@ -120,11 +120,29 @@ def test_the_owners_certificate_is_never_replaced():
 
 def test_the_owners_authority_signs():
     AUTHORITY.parent.mkdir(parents=True)
-    request = "req -x509 -newkey rsa:2048 -nodes -subj /CN=company -keyout key -out own.crt"
+    request = (
+        "req -x509 -newkey rsa:2048 -nodes -subj /CN=company -addext keyUsage=keyCertSign -keyout key -out own.crt"
+    )
     subprocess.run([program("openssl"), *request.split()], capture_output=True, check=True)
     AUTHORITY.write_text(Path("own.crt").read_text() + Path("key").read_text())
     assert not written().has_new_authority
     assert verifies(SERVER, trusted="own.crt")
+
+
+def test_a_key_store_follows_its_certificate():
+    def stored_and_listed(*hosts):
+        certificate = Certificate(server_login("hub"), hosts, is_self_signed=True)
+        secrets = [certificate, KeyStore(certificate, "STORE")]
+        service = Service("hub", "image", secrets=secrets, random_variables={"STORE": "hub"})
+        write_secrets(Folder("deploy"), secrets_update(Folder("deploy"), Project("", [service])))
+        listing = f"pkcs12 -in {SERVER.with_suffix('.p12')} -nokeys -passin pass:{variables('hub')['STORE']}"
+        stored = subprocess.check_output([program("openssl"), *listing.split()], text=True)
+        return [text[text.index("-----BEGIN CERTIFICATE") :] for text in (stored, SERVER.read_text())]
+
+    old_store, old_file = stored_and_listed("hub")
+    SERVER.unlink()
+    new_store, new_file = stored_and_listed("hub", "mq.example.net")
+    assert old_store == old_file != new_file == new_store
 
 
 def test_the_authority_is_needed_only_for_a_new_certificate():
