@@ -187,6 +187,16 @@ def test_a_shortcut_leaves_the_records_that_wait_on_the_old_route(run):
     assert "`east.orders` through `hub->west`" in refusal(run, design(entry, links=[FLOW], brokers=brokers))
 
 
+def test_only_a_narrower_relay_leaves_records_behind(run):
+    def relayed(topic):
+        links = ["from: east, to: hub, kind: identity", "from: hub, to: west, kind: identity"]
+        return design(f"'{topic}': {{{TO_WEST}}}", links=links, brokers="[east, hub, west]")
+
+    written(run, relayed("orders-eu-v1"))
+    written(run, relayed("orders-*-v1"))
+    assert "`orders-*-v1` through `hub->west`" in refusal(run, relayed("orders-eu-v1"))
+
+
 @pytest.fixture
 def old_design():
     """Write a folder of release 0.11, and return its design."""
