@@ -25,6 +25,7 @@ from momlint.base.recording import paused
 from momlint.base.shell_words import shell_word
 from momlint.base.table_limit import MAX_ROWS, Dependent
 from momlint.comparison.causes.subjects import subjects_of
+from momlint.comparison.designs import edited_designs
 from momlint.comparison.opened_files import OpenedFiles
 from momlint.comparison.proofs.check import CheckedUnit, LostProofs
 from momlint.comparison.proofs.former import FormerProofs, topology_file_of
@@ -162,8 +163,9 @@ class BaseComparison:
         versions = FileVersions(partial(self._text_of, options.workspace()))
         texts = ChangedTexts(self._edited_files(options.max_bytes), versions.text_of, reduced)
         with paused():
-            found = self._changes.find_breaks(self._copy, results)
-            found.append(guarded(partial(self._find_weaker_promises, options), self.arguments.paths[0], options))
+            weaker = guarded(partial(self._find_weaker_promises, options), self.arguments.paths[0], options)
+            found = [guarded(partial(self._report_effects, texts, options), self.arguments.paths[0], options)]
+            found += *self._changes.find_breaks(self._copy, results), weaker
             found.append(guarded(partial(self._find_dropped_checks, texts, options), self.arguments.paths[0], options))
         for part in found:
             own.findings += part.findings
@@ -206,6 +208,13 @@ class BaseComparison:
             own.sources |= _missing_sources(own, versions)
             results.append(replace(looser, findings=[]))
         return merge([*results, own], options)
+
+    def _report_effects(self, texts: ChangedTexts, options: Options) -> FileResult:
+        if self._copy is None:
+            return FileResult()
+        designs = edited_designs(self._units, self._copy, texts, self._opened_files(), options)
+        report = partial(self._changes.report_effects, designs)
+        return options.workspace().in_time(report, len(self._kinds) * _READINGS)
 
     def _with_changed_rows(self, results: Sequence[FileResult], options: Options) -> tuple[Options, set[str]]:
         """Let both revisions read only the changed rows of large tables. Return the new options, and the tables."""

@@ -1,7 +1,7 @@
 code: MOM844
 id: store-removed
 title: A change removes a store
-severity: note
+severity: error
 since: "0.3.0"
 file: topics.tf
 reported_by:
@@ -10,12 +10,12 @@ verdict:
   fault: removed store
   unaffected: The proofs cover the messages that are published after the change.
 why: >-
-  Removing a resource deletes its topic, queue or stream with its messages. That is usually deliberate. The finding is
-  an error if a client or a requirement still names the store. The removal of a broker or its claim is a warning,
-  except in Compose. Only `check --base` runs this rule.
+  Removing a resource deletes its topic, queue or stream with its messages. In Kubernetes, that happens whenever the
+  deploying tool prunes the resource. A removed broker abandons the messages in its volume. Only `check --base` runs this rule.
 remedy: >-
-  Remove the uses of the store first. To keep the store, use a `removed` block with `destroy = false`, or the setting
-  of its operator that retains it.
+  To keep the store, use a `removed` block with `destroy = false`, or the setting of its operator that retains it. If
+  the messages may be lost, add the name to `changes.discard` in a topology file. That works only once no client or
+  requirement names the store.
 mend: >-
   No automatic fix: the files do not show what the running system holds.
 base: |
@@ -45,6 +45,5 @@ good: |
   }
   ==> topology.yaml <==
   momlint: 1
-  deployment: .
   changes:
     discard: [trial]

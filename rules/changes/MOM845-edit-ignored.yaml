@@ -40,12 +40,12 @@ bad: |
   {
     "vhosts": [{"name": "/"}],
     "queues": [{"vhost": "/", "name": "orders", "durable": true,
-      "arguments": {"x-max-length": 1000}}]
+      "arguments": {"x-dead-letter-exchange": "amq.fanout"}}]
   }
 good: |
   {
     "vhosts": [{"name": "/"}],
     "queues": [{"vhost": "/", "name": "orders", "durable": true}],
-    "policies": [{"vhost": "/", "name": "limit", "pattern": "^orders$",
-      "apply-to": "queues", "definition": {"max-length": 1000}}]
+    "policies": [{"vhost": "/", "name": "dead-letters", "pattern": "^orders$",
+      "apply-to": "queues", "definition": {"dead-letter-exchange": "amq.fanout"}}]
   }

@@ -1,7 +1,7 @@
 code: MOM847
 id: stored-messages-affected
 title: An edit affects the messages that a store holds
-severity: note
+severity: error
 since: "0.3.0"
 file: topics.tf
 reported_by:
@@ -10,11 +10,12 @@ verdict:
   fault: risky edit
   unaffected: The proofs cover the messages that are published after the change.
 why: >-
-  A shorter retention deletes older messages. More partitions send a key to another partition, so its messages can be
-  read out of order. A Kafka broker must hand over its replicas before it is removed. Only `check --base` runs this
-  rule.
+  A shorter retention or a lower limit deletes stored messages, and so does a further cleanup policy. Those edits are
+  errors. Two others are notes. More partitions send a key to another partition, so its messages can be read out of
+  order. A Kafka broker must hand over its replicas before it is removed. Only `check --base` runs this rule.
 remedy: >-
-  Let the consumers catch up, or move the replicas, before you apply the change.
+  Let the consumers catch up, or move the replicas, before you apply the change. If the messages may be lost, add the
+  name to `changes.discard` in a topology file.
 mend: >-
   No automatic fix: the files do not show what the running system holds.
 base: |

@@ -81,11 +81,11 @@ MOM834: W mistyped-forbidden-topic
 MOM839: W requirement-in-doubt
 MOM841: E store-recreated
 MOM842: E edit-refused
-MOM843: W store-replaced
-MOM844: N store-removed
+MOM843: E store-replaced
+MOM844: E store-removed
 MOM845: W edit-ignored
 MOM846: W object-left-behind
-MOM847: N stored-messages-affected
+MOM847: E stored-messages-affected
 MOM848: N change-unchecked
 MOM851: E property-violated
 MOM852: W vacuous-property

@@ -64,9 +64,9 @@ def effects_since(
         edited = {file for file in files if _content(file, workspace) != former[file]}
         if not edited:
             return []
-        problems = workspace.in_time(
-            ChangeEffects(base, edited, run.inputs.kinds, units, workspace).problems, len(files) * 10
-        )
+        effects = ChangeEffects(base, edited, run.inputs.kinds, units, workspace)
+        workspace.in_time(effects.compare, len(files) * 10)
+        problems = workspace.in_time(partial(effects.problems, designs=()), len(files) * 10)
         result = FileResult()
         for problem in problems:
             add_problem(result, problem, min(edited), run.options)

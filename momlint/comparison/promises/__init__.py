@@ -2,7 +2,8 @@
 
 Start with `weakening`. It compares resolved topologies, so the form of the files does not matter. `routes` compares
 the requirements, `failures` the failures that they must survive, and `specs` the formulas. The old brokers first get
-their new names. `check` reports the result as MOM857, at the line that `locating` finds.
+their new names. `check` reports the result as MOM857, at the line that `locating` finds. `leaks` makes it
+an error if a topic now arrives where ``never`` forbade it.
 
 ``check`` puts the note at the edit that weakens the promise, such as a selector, a tag, a cell of a sheet or a host of
 an inventory. It finds that edit by undoing changed lines, in at most 24 trials. If no trial restores the promise, the

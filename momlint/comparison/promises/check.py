@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from functools import cached_property, partial
+from functools import cached_property, partial, reduce
 from itertools import chain
 from typing import Final
 
@@ -18,7 +18,7 @@ from momlint.comparison.promises.locating import EditSearch, at_edit
 from momlint.comparison.promises.records import RESTORE, Weakening
 from momlint.comparison.promises.weakening import weaker_promises
 from momlint.comparison.renames import successors_of
-from momlint.findings import Finding, Problem, Span
+from momlint.findings import Finding, Problem, Severity, Span
 from momlint.findings.masking import mask_lines
 from momlint.lint.options import Options
 from momlint.lint.results import FileResult, add_problem
@@ -66,7 +66,7 @@ class WeakerPromises:
         #: The topology file of the base that made each promise.
         self._files: dict[Weakening, str] = {}
         for file in self._old_topologies:
-            for weakening in self._weakenings(file, self._new_topologies):
+            for weakening in self._weakenings(file, self._new_topologies, finds_leaks=True):
                 self._files.setdefault(weakening, file)
 
     @property
@@ -105,14 +105,14 @@ class WeakerPromises:
         """Return a help that quotes the base, if a hunk of a topology file `is_whole` cause of a weaker promise."""
         values = self._values
         if not (is_whole and hunk.text and hunk.file in values.understanding.topology_files):
-            return _help(weakening.remedy)
+            return _help(weakening.remedy, weakening)
         lines, start = texts.lines(hunk.file), hunk.lines.start
         shown = mask_lines(values.masked(hunk.file, lines, ()))
         restored = mask_lines(values.masked(hunk.file, applied(lines, [hunk]), ()))
         undoing = Undoing(hunk, lines, shown, [restored[start + offset] for offset in range(len(hunk.text))])
         instruction = undoing.instruction(names_line=True)
         remedy = instruction if weakening.remedy == RESTORE else f"{weakening.remedy}, or {instruction}"
-        return undoing.with_old_lines(_help(remedy))
+        return undoing.with_old_lines(_help(remedy, weakening))
 
     @cached_property
     def _values(self) -> ReadValues:
@@ -127,7 +127,9 @@ class WeakerPromises:
     def _selected(self, note: Finding) -> Finding:
         return replace(note, is_hidden=not self._options.selects_in(note.file, _CODE))
 
-    def _weakenings(self, file: str, news: Mapping[str, Sequence[LoadedTopology]]) -> Iterator[Weakening]:
+    def _weakenings(
+        self, file: str, news: Mapping[str, Sequence[LoadedTopology]], *, finds_leaks: bool = False
+    ) -> Iterator[Weakening]:
         """Yield what a topology file of the base promises, and the new topologies do not."""
         topologies = self._old_topologies[file]
         in_new_files = [loaded for other in news if other not in self._old_topologies for loaded in news[other]]
@@ -138,9 +140,15 @@ class WeakerPromises:
             if old.topology is None:
                 continue
             if file in news and len(topologies) == len(candidates) == 1:
-                yield from weaker_promises(old, candidates)
+                successors = [*candidates]
             else:
-                yield from weaker_promises(old, successors_of(old, candidates) or successors_of(old, in_new_files))
+                successors = successors_of(old, candidates) or successors_of(old, in_new_files)
+            weakenings = [*weaker_promises(old, successors)]
+            if finds_leaks and any(weakening.allowed for weakening in weakenings):
+                from momlint.comparison.promises.leaks import with_leaks
+
+                weakenings = reduce(with_leaks, successors, weakenings)
+            yield from weakenings
 
     def _hunks(self, file: str, texts: ChangedTexts) -> list[Hunk]:
         """Return the edits of the files that either version of a topology file reads."""
@@ -180,12 +188,15 @@ def notes_of(weakenings: Iterable[Weakening], options: Options) -> FileResult:
     result = FileResult()
     for weakening in weakenings:
         message, file, span = _identity(weakening)
-        help_ = _help(weakening.remedy)
-        add_problem(result, Problem(_CODE, span, message, help_, data={"promise": weakening.kind}), file, options)
+        help_, data = _help(weakening.remedy, weakening), {"promise": weakening.kind}
+        severity = Severity.ERROR if weakening.leaks else None
+        add_problem(result, Problem(_CODE, span, message, help_, data=data, severity=severity), file, options)
     return result
 
 
-def _help(remedy: str) -> str:
+def _help(remedy: str, weakening: Weakening) -> str:
+    if weakening.leaks:
+        return f"{remedy}, and narrow the links; to let the topic arrive, add `# momlint: ignore[{_CODE}]` to this line"
     return f"{remedy}, unless the change means to promise less"
 
 

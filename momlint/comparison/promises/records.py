@@ -20,6 +20,15 @@ class EntrySpan(NamedTuple):
     is_old: bool = False
 
 
+class AllowedRoutes(NamedTuple):
+    """The routes of a topic or filter that ``never`` no longer forbids, by the names of brokers and clients."""
+
+    filter: str
+    is_filter: bool
+    sources: tuple[str, ...]
+    dests: tuple[str, ...]
+
+
 class Weakening(NamedTuple):
     """One promise that is weaker or gone.
 
@@ -33,6 +42,9 @@ class Weakening(NamedTuple):
     size: int = 1
     #: The instruction that keeps the promise.
     remedy: str = RESTORE
+    #: The routes that it no longer forbids, until `leaks` says that one of them delivers.
+    allowed: tuple[AllowedRoutes, ...] = ()
+    leaks: bool = False
 
 
 class LowerEntry(NamedTuple):

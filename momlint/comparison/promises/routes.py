@@ -15,7 +15,7 @@ from typing import Final, NamedTuple
 from momlint.base.decimals import decimal_of, written
 from momlint.base.phrasing import counted, listed, phrase
 from momlint.comparison.promises.failures import FailureComparison
-from momlint.comparison.promises.records import EntrySpan, LowerEntry, Weakening, location_of
+from momlint.comparison.promises.records import AllowedRoutes, EntrySpan, LowerEntry, Weakening, location_of
 from momlint.findings import Place
 from momlint.model.facts.amounts import duration_text, seconds_of
 from momlint.model.topology import LoadedTopology, Topic
@@ -163,6 +163,7 @@ class RouteComparison:
     def _of_entry(self, key: str, matches: Sequence[_Requirement]) -> Iterator[Weakening]:
         dropped: list[_Block] = []
         allowed: list[_Block] = []
+        opened: list[AllowedRoutes] = []
         kept: list[tuple[_Requirement, list[_Block]]] = []
         for old in matches:
             lost = _without([old.required], (new.required for new in self._covering(old)))
@@ -170,13 +171,17 @@ class RouteComparison:
             kept.append((old, _without([old.required], lost)))
             # A broker that is gone neither sends nor gets a forbidden message.
             forbidden = old.forbidden.shared_with(_Block(self._present, self._present))
-            allowed += _without([forbidden], (new.forbidden for new in self._covering(old)))
+            blocks = _without([forbidden], (new.forbidden for new in self._covering(old)))
+            allowed += blocks
+            opened += (routes for block in blocks for routes in self._allowed_routes(old, block))
         if dropped:
             message = phrase("routes-dropped", key=key, routes=self._describe(dropped))
             yield Weakening("dropped-routes", message, self._location(matches), key, _size(dropped))
         if allowed:
             message = phrase("routes-allowed", key=key, routes=self._describe(allowed))
-            yield Weakening("new-exception", message, self._location(matches), key, _size(allowed))
+            yield Weakening(
+                "new-exception", message, self._location(matches), key, _size(allowed), allowed=tuple(opened)
+            )
         yield from self._looser_budgets(key, kept)
         volatile: list[_Block] = []
         for old, blocks in kept:
@@ -188,6 +193,18 @@ class RouteComparison:
         yield from self._other_arrivals(key, kept)
         if self._failures:
             yield from self._lower_level(key, kept)
+
+    def _allowed_routes(self, old: _Requirement, block: _Block) -> Iterator[AllowedRoutes]:
+        """Yield the routes of a block, and those from the further publishers of its topics."""
+        dests = tuple(self._ends.names(block.dests))
+        yield AllowedRoutes(old.topic.filter, old.topic.is_filter, tuple(self._ends.names(block.sources)), dests)
+        for other in self._filters.overlapping(old.topic.filter):
+            for new in self._by_filter[other]:
+                further = new.required.sources & ~old.required.sources & ~block.dests
+                is_wider = covers(other, old.topic.filter, self._topology.key_syntax)
+                if further and (is_wider or covers(old.topic.filter, other, self._topology.key_syntax)):
+                    topic = old.topic if is_wider else new.topic
+                    yield AllowedRoutes(topic.filter, topic.is_filter, tuple(self._ends.names(further)), dests)
 
     def _lower_level(self, key: str, kept: Sequence[tuple[_Requirement, list[_Block]]]) -> Iterator[Weakening]:
         """Yield the failures that some routes no longer have to survive, unless the file's value is the cause."""

@@ -16,6 +16,7 @@ from momlint.lint.results import FileResult, add_problem
 
 if TYPE_CHECKING:
     from momlint.deployments.changes.effects.check import ChangeEffects
+    from momlint.model.topology.load import LoadedTopology
     from momlint.model.units import Unit
     from momlint.revisions.arguments import ComparisonArguments
     from momlint.revisions.base_copy import BaseCopy
@@ -62,16 +63,24 @@ class DeploymentChanges:
         return bool(self._renames.replacements) or self._connections.edits_address
 
     def find_effects(self, base: BaseCopy, relevant: set[str]) -> FileResult:
-        """Report what applying the `relevant` edited files does to the stores and brokers of the base."""
+        """Find what applying the `relevant` edited files does to the stores and brokers of the base."""
         from momlint.deployments.changes.effects import check as effects
 
-        options, result = self._options, FileResult()
+        options = self._options
         if base.workspace.variables != options.variables:  # Any input may use a value of ``--var-file``.
             relevant = relevant.union(self._kinds)
         self._base = base
         self._effects = effects.ChangeEffects(base, relevant, self._kinds, self._units, options.workspace())
-        for problem in self._effects.problems():
-            add_problem(result, problem, min(relevant), options)
+        self._effects.compare()
+        return FileResult()
+
+    def report_effects(
+        self, designs: Iterable[tuple[Sequence[LoadedTopology], Sequence[LoadedTopology]]]
+    ) -> FileResult:
+        """Report those effects, and the effects of the edited `designs`, which has both revisions of each file."""
+        result = FileResult()
+        for problem in self._effects.problems(designs) if self._effects else ():
+            add_problem(result, problem, self._first_path, self._options)
         return result
 
     def find_breaks(self, base: BaseCopy | None, results: Sequence[FileResult]) -> list[FileResult]:

@@ -28,16 +28,26 @@ class Effect(Enum):
     REFUSED = auto()
 
 
+class StoreName(NamedTuple):
+    """A topic, queue, stream or broker, under the name that ``changes.discard`` lists."""
+
+    noun: str
+    name: str
+
+
 class Outcome(NamedTuple):
     """The effect of a difference.
 
     A loss or a refusal has a `reason`, which is a clause such as "`hub` holds replicas, so it cannot be removed". A
     refusal's `advice` names a way. With any other effect, a `reason` is a sentence that ``render`` prints.
+
+    It names a `store` if no way of deploying avoids it. ``check --base`` reports only those.
     """
 
     effect: Effect
     reason: str = ""
     advice: str = ""
+    store: StoreName | None = None
 
 
 NOTHING: Final = Outcome(Effect.NOTHING)

@@ -9,7 +9,18 @@ from momlint.analysers.bridged.plan.kafka import history
 from momlint.analysers.bridged.plan.kafka.records import PlannedCluster, PlannedFlow
 from momlint.analysers.bridged.plan.kafka.retentions import Retention, TopicKey, default_retention, duration
 from momlint.base.phrasing import listed
-from momlint.deployments.plans.items import JOB, NEW_FOLDER, NOTHING, Difference, Effect, Item, Kind, Outcome, Rule
+from momlint.deployments.plans.items import (
+    JOB,
+    NEW_FOLDER,
+    NOTHING,
+    Difference,
+    Effect,
+    Item,
+    Kind,
+    Outcome,
+    Rule,
+    StoreName,
+)
 from momlint.model.recorded_plan import Values
 from momlint.model.topology.covering import TopicIndex, covers, is_filter
 
@@ -19,10 +30,18 @@ def _named(change: Difference) -> str:
     return f"`{name}` at `{cluster}`" if name else f"the topics of `{cluster}`"
 
 
+def _store(change: Difference) -> StoreName:
+    cluster, _, name = change.name.partition("/")
+    return StoreName("topic", name) if name else StoreName("broker", cluster)
+
+
 def _other_retention(change: Difference) -> Outcome:
     if duration(change.new["retention"]) >= duration(change.old["retention"]):
         return JOB
-    return Outcome(Effect.LOSS, f"the retention of {_named(change)} gets shorter, so Kafka deletes the older records")
+    reason = f"the retention of {_named(change)} gets shorter, so Kafka deletes the older records"
+    # The item of the cluster stands for the topics that have its retention.
+    is_inherited = change.old.get("retention_from") == change.new.get("retention_from") == "brokers"
+    return Outcome(Effect.LOSS, reason, store=None if is_inherited else _store(change))
 
 
 def _other_partitions(change: Difference) -> Outcome:
@@ -30,7 +49,7 @@ def _other_partitions(change: Difference) -> Outcome:
     if change.new["partitions"] >= most:
         return JOB
     reason = f"{_named(change)} has {most} partitions, and Kafka cannot remove one"
-    return Outcome(Effect.REFUSED, reason, f"write `partitions: {most}`, or give the topic a new name")
+    return Outcome(Effect.REFUSED, reason, f"write `partitions: {most}`, or give the topic a new name", _store(change))
 
 
 def _other_role(change: Difference) -> Outcome:

@@ -11,7 +11,7 @@ from momlint.analysers.bridged.plan.mosquitto.old_sessions import OldSessions
 from momlint.analysers.bridged.plan.mosquitto.queue_limits import amount_of
 from momlint.analysers.bridged.plan.mosquitto.recorded import session_of
 from momlint.base.phrasing import listed
-from momlint.deployments.plans.items import NOTHING, RESTART, Difference, Effect, Item, Kind, Outcome
+from momlint.deployments.plans.items import NOTHING, RESTART, Difference, Effect, Item, Kind, Outcome, StoreName
 from momlint.model.network.topics import MQTT_FILTERS
 
 _SECOND_STEP: Final = Outcome(
@@ -23,7 +23,8 @@ def _other_limit(change: Difference) -> Outcome:
     new = amount_of(change.new["limit"])
     if new >= amount_of(change.old["limit"]):
         return RESTART
-    return Outcome(Effect.LOSS, f"each session at `{change.name}` would hold only {new:,} messages")
+    reason = f"each session at `{change.name}` would hold only {new:,} messages"
+    return Outcome(Effect.LOSS, reason, store=StoreName("broker", change.name))
 
 
 def _removed_session(change: Difference) -> Outcome:

@@ -16,6 +16,7 @@ from functools import partial
 from typing import Any, Final
 
 from momlint.analysers.bridged.plan.nats.earlier import DOMAIN, STREAM
+from momlint.analysers.bridged.plan.nats.permissions import deliver_prefix
 from momlint.analysers.bridged.plan.nats.plan import NatsPlan, Supercluster, rack_tag
 from momlint.analysers.bridged.plan.servers import servers_of
 from momlint.analysers.bridged.storage.stream_layout import Stream
@@ -31,14 +32,53 @@ from momlint.deployments.plans.items import (
     Kind,
     Outcome,
     Rule,
+    StoreName,
 )
 from momlint.findings import Place
 from momlint.model.recorded_plan import Values, is_retired
 from momlint.model.topology.covering import TopicIndex
 
+_NANOSECONDS: Final = 10**9
+#: The seconds for which a stream drops a repeated ``Nats-Msg-Id``. This is the default of a stream without sources.
+_DUPLICATE_WINDOW: Final = 120
 _ROUTE: Final = "stored route"
 _LIMITS: Final = {"max_msgs": "fewer messages", "max_age": "its messages for a shorter time"}
 _RETIRES: Final = Outcome(Effect.JOB, "A removed stream stays on its servers with its messages, and gets no new ones.")
+
+
+def stream_definitions(plan: NatsPlan) -> dict[Stream, dict[str, object]]:
+    """Return the definition of each stream in the format of JetStream's API."""
+    return {stream: _definition(plan, stream) for stream in plan.layout.streams}
+
+
+def _definition(plan: NatsPlan, stream: Stream) -> dict[str, object]:
+    definition: dict[str, object] = {"name": stream.name}
+    if stream.sources:
+        definition["sources"] = [*_sources(plan, stream)]
+    else:
+        definition["subjects"] = [stream.subject]
+    definition |= {"retention": "limits", "storage": "file", "num_replicas": stream.replicas}
+    if (cluster := plan.placement_of(stream)) is not None:
+        definition["placement"] = {"cluster": cluster}
+    window = _DUPLICATE_WINDOW * _NANOSECONDS
+    limits = plan.limits.get(stream)
+    if limits is not None and limits.are_stated:
+        if limits.amounts["max_messages"] != math.inf:
+            definition["max_msgs"] = limits.amounts["max_messages"]
+        if limits.amounts["max_age"] != math.inf:
+            definition["max_age"] = age = math.ceil(limits.amounts["max_age"]) * _NANOSECONDS
+            window = min(window, age)
+    definition["duplicate_window"] = window
+    return definition
+
+
+def _sources(plan: NatsPlan, stream: Stream) -> Iterator[dict[str, object]]:
+    for source in stream.sources:
+        item: dict[str, object] = {"name": source.stream.name, "filter_subject": source.filter}
+        if plan.is_remote(source.stream, stream.broker):
+            api = f"$JS.{plan.domains[source.stream.broker]}.API"
+            item["external"] = {"api": api, "deliver": deliver_prefix(stream)}
+        yield item
 
 
 def stream_values(broker: str, definition: Mapping[str, Any]) -> Values:
@@ -190,7 +230,8 @@ def _other_streams(change: Difference) -> Outcome:
 def _other_limit(key: str, change: Difference) -> Outcome:
     if change.new.get(key, math.inf) > change.old.get(key, math.inf):
         return JOB
-    return Outcome(Effect.LOSS, f"the stream `{change.name}` would keep {_LIMITS[key]}, and discard the oldest")
+    reason = f"the stream `{change.name}` would keep {_LIMITS[key]}, and discard the oldest"
+    return Outcome(Effect.LOSS, reason, store=StoreName("stream", change.name))
 
 
 def _server_refusals(old: Mapping[str, Values], new: Mapping[str, Values], founders: int) -> Iterator[tuple[str, str]]:

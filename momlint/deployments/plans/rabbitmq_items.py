@@ -16,7 +16,18 @@ from momlint.analysers.bridged.plan.rabbitmq import record
 from momlint.analysers.bridged.plan.rabbitmq.objects import Definitions, Queue
 from momlint.analysers.bridged.plan.rabbitmq.record import item_name, name_parts, topics_overlap
 from momlint.base.phrasing import counted
-from momlint.deployments.plans.items import JOB, NEW_FOLDER, NOTHING, Difference, Effect, Item, Kind, Outcome, Rule
+from momlint.deployments.plans.items import (
+    JOB,
+    NEW_FOLDER,
+    NOTHING,
+    Difference,
+    Effect,
+    Item,
+    Kind,
+    Outcome,
+    Rule,
+    StoreName,
+)
 from momlint.findings import Place
 from momlint.model.facts.queue_limits import LIMIT_KEYS, QUEUE_RULES
 from momlint.model.recorded_plan import RecordedPlan, Values, is_retired
@@ -49,7 +60,7 @@ def _other_nodes(change: Difference) -> Outcome:
 
 def _other_type(change: Difference) -> Outcome:
     reason = f"{_queue(change.name)} is a {change.old['type']} queue, and cannot become a {change.new['type']} queue"
-    return Outcome(Effect.REFUSED, reason, f"keep `replicas`, or {NEW_FOLDER}")
+    return Outcome(Effect.REFUSED, reason, f"keep `replicas`, or {NEW_FOLDER}", _store(change))
 
 
 def _other_reader(change: Difference) -> Outcome:
@@ -70,7 +81,12 @@ def _other_limits(change: Difference) -> Outcome:
     lower = [f"`{key}` {limit}" for key, limit in new.items() if key not in old or limit < old[key]]
     if not lower:
         return JOB
-    return Outcome(Effect.LOSS, f"{_queue(change.name)} drops the messages that exceed {' and '.join(lower)}")
+    reason = f"{_queue(change.name)} drops the messages that exceed {' and '.join(lower)}"
+    return Outcome(Effect.LOSS, reason, store=_store(change))
+
+
+def _store(change: Difference) -> StoreName:
+    return StoreName("queue", name_parts(change.name)[1])
 
 
 def _queue(name: str) -> str:

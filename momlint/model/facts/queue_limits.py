@@ -58,6 +58,8 @@ class ConfiguredLimit(NamedTuple):
     is_per_topic: bool = False
     #: How to write its values, if that differs from the product's usual setting.
     setting: LimitSetting | None = None
+    #: Whether a policy sets it, so that it also applies to an existing queue.
+    is_policy: bool = False
 
 
 class QueueLimits(NamedTuple):

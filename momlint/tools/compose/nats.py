@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import math
 import shlex
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
@@ -13,14 +12,14 @@ from momlint.analysers.bridged.plan.design import Design
 from momlint.analysers.bridged.plan.logins import OPERATOR, Login, application_login, link_login, server_login
 from momlint.analysers.bridged.plan.nats.applications import application_denials
 from momlint.analysers.bridged.plan.nats.connections import Connection, Direction
-from momlint.analysers.bridged.plan.nats.permissions import Grant, deliver_prefix
+from momlint.analysers.bridged.plan.nats.permissions import Grant
 from momlint.analysers.bridged.plan.nats.plan import Cluster, NatsPlan, Supercluster, rack_tag
 from momlint.analysers.bridged.plan.nats.refusals import left_out_connections, nats_refusals
 from momlint.analysers.bridged.plan.nats.settings import client_settings
 from momlint.analysers.bridged.plan.servers import Server, is_host_name, servers_of
 from momlint.analysers.bridged.storage.stream_layout import Source, Stream
 from momlint.base.phrasing import counted, joined, listed
-from momlint.deployments.plans.nats_items import NatsItems
+from momlint.deployments.plans.nats_items import NatsItems, stream_definitions
 from momlint.model.facts.images import NATS
 from momlint.model.facts.nats_names import UniqueNames, token_of
 from momlint.model.facts.nats_settings import SYSTEM_ACCOUNT_NAME
@@ -51,9 +50,6 @@ _OWNER_VARIABLES: Final = "overrides/brokers.env"
 #: Without its option, a server would be unhealthy while its cluster has no leader.
 _HEALTH_URL: Final = "http://127.0.0.1:8222/healthz?js-enabled-only=true"
 _CONTEXT_FILE: Final = "context.json"
-_NANOSECONDS: Final = 10**9
-#: The seconds for which a stream drops a repeated ``Nats-Msg-Id``. This is the default of a stream without sources.
-_DUPLICATE_WINDOW: Final = 120
 
 
 class _Right(NamedTuple):
@@ -138,7 +134,7 @@ class _Printer:
                 self._add_cluster(supercluster, cluster)
             self._await_servers(supercluster)
         parts = [counted(len(self.project.services), "NATS server")]
-        definitions = {stream: self._definition(stream) for stream in plan.layout.streams}
+        definitions = stream_definitions(plan)
         items = NatsItems(plan, definitions)
         self.project.items, self.project.kinds = items.items, items.kinds
         self.project.client_settings = [*client_settings(plan)]
@@ -343,35 +339,6 @@ class _Printer:
             return f"{names[stream.broker]} stores `{stream.subject}`"
         sender = names[stream.sources[0].stream.broker]
         return f"{names[stream.broker]} copies {listed(stream.filters)} from {sender}"
-
-    def _definition(self, stream: Stream) -> dict[str, object]:
-        plan = self._plan
-        definition: dict[str, object] = {"name": stream.name}
-        if stream.sources:
-            definition["sources"] = [*self._sources(stream)]
-        else:
-            definition["subjects"] = [stream.subject]
-        definition |= {"retention": "limits", "storage": "file", "num_replicas": stream.replicas}
-        if (cluster := plan.placement_of(stream)) is not None:
-            definition["placement"] = {"cluster": cluster}
-        window = _DUPLICATE_WINDOW * _NANOSECONDS
-        limits = plan.limits.get(stream)
-        if limits is not None and limits.are_stated:
-            if limits.amounts["max_messages"] != math.inf:
-                definition["max_msgs"] = limits.amounts["max_messages"]
-            if limits.amounts["max_age"] != math.inf:
-                definition["max_age"] = age = math.ceil(limits.amounts["max_age"]) * _NANOSECONDS
-                window = min(window, age)
-        definition["duplicate_window"] = window
-        return definition
-
-    def _sources(self, stream: Stream) -> Iterator[dict[str, object]]:
-        for source in stream.sources:
-            item: dict[str, object] = {"name": source.stream.name, "filter_subject": source.filter}
-            if self._plan.is_remote(source.stream, stream.broker):
-                api = f"$JS.{self._plan.domains[source.stream.broker]}.API"
-                item["external"] = {"api": api, "deliver": deliver_prefix(stream)}
-            yield item
 
 
 def _urls(scheme: str, servers: Sequence[Server], port: int) -> list[str]:

@@ -58,4 +58,5 @@ def test_a_folder_that_was_written_anew_loses_its_volumes(run):
     commit()
     shutil.rmtree("deploy")
     render(run, second)
-    assert ("MOM843", "deploy/compose.yaml") in compared(run)[1]
+    code, findings = compared(run)
+    assert (code, ("MOM843", "deploy/compose.yaml") in findings) == (1, True)

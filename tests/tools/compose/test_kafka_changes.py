@@ -234,10 +234,10 @@ def test_a_line_that_the_job_refuses_is_an_error(run, line):
     assert (job.returncode, job.stdout.splitlines()[:-1]) == (1, [line])
 
 
-@pytest.mark.parametrize(("max_age", "codes"), [("21d", []), ("2d", ["MOM847"])])
-def test_a_comparison_knows_what_the_job_applies(run, max_age, codes):
+@pytest.mark.parametrize(("max_age", "findings"), [("21d", []), ("2d", [("topology.yaml", "MOM847", "error")])])
+def test_a_comparison_knows_what_the_job_applies(run, max_age, findings):
     written(run, backlog("3d"))
     commit(Path.cwd())
     written(run, backlog(max_age, f"stock: {{{TO_WEST}, arrives_as: east.stock, max_outage: 1h}}"), "--allow-loss")
     output = run("check", "--base", "HEAD", "--format", "concise").out
-    assert re.findall(r"(?m)^\S*plan\.txt\S* (MOM\d+)", output) == codes
+    assert re.findall(r"(?m)^(\S+?):\S* (MOM84\d) (\w+)", output) == findings

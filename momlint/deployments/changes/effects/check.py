@@ -4,16 +4,17 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from functools import partial
+from functools import cache, partial
 from typing import TYPE_CHECKING
 
 from momlint.base.literals import has_match
+from momlint.deployments.changes.effects.discarding import DiscardAdvice
 from momlint.deployments.changes.effects.edited_containers import edited_containers
-from momlint.deployments.changes.effects.findings import count_judged, needs_uses, problems_of
+from momlint.deployments.changes.effects.findings import LOSSES, count_judged, locate, needs_uses, problems_of
 from momlint.deployments.changes.effects.matching import compare
-from momlint.deployments.changes.effects.mentions import Mention, discards_of, surviving, uses_of
+from momlint.deployments.changes.effects.mentions import Mention, added_entries, discard_lists, surviving, uses_of
 from momlint.deployments.changes.effects.records import Change, ChangeEffect, ManagedObjects
-from momlint.deployments.changes.effects.written import rendered_files, settled
+from momlint.deployments.changes.effects.written import rendered_files, settled, without_repeats
 from momlint.findings import Finding, Problem
 from momlint.lint.failures import guarded
 from momlint.lint.options import Options
@@ -35,7 +36,7 @@ from momlint.revisions.affected import (
     packaging_files,
 )
 from momlint.revisions.base_copy import BaseCopy, text_of
-from momlint.source.values import folder_of
+from momlint.source.values import folder_of, join
 from momlint.source.workspace import ReadTimeout, Workspace, attempt
 from momlint.units.listing import units_of
 
@@ -57,17 +58,31 @@ class ChangeEffects:
         self._names = [names_in(unit, workspace) for unit in units]
         #: The module files that were read in the base.
         self._old_modules: list[str] = []
+        #: The changes to the deployments, or None if their comparison has failed.
+        self._changes: list[Change] | None = None
         self.state: ResultingState | None = None
         self.judged_edits = 0
         #: The units of the base and of the work tree that the change touches.
         self.old_units: Sequence[Unit] = ()
         self.new_units: Sequence[Unit] = ()
 
-    def problems(self) -> list[Problem]:
-        """Compare the revisions, and return the effects that ``changes.discard`` does not accept."""
+    def compare(self) -> None:
+        """Compare the deployments of the revisions."""
         changes = [*self._terraform_changes(), *self._stack_changes(), *self._deployed_changes()]
         changes += [*self._supporting_changes(), *self._service_changes()]
-        changes = [*settled(changes, rendered_files(self.new_units, self._base, self._workspace))]
+        changes = _with_each_limit_once(changes)
+        self._changes = [*settled(changes, rendered_files(self.new_units, self._base, self._workspace))]
+
+    def problems(self, designs: Iterable[tuple[Sequence[LoadedTopology], Sequence[LoadedTopology]]]) -> list[Problem]:
+        """Return the effects that ``changes.discard`` does not accept. `designs` has both revisions of each file."""
+        if self._changes is None:
+            return []
+        of_designs: list[Change] = []
+        for olds, news in designs:
+            from momlint.deployments.changes.effects.designs import design_changes
+
+            of_designs += design_changes(olds, news)
+        changes = [*without_repeats(self._changes, of_designs, self.new_units), *of_designs]
         self.judged_edits = count_judged(changes)
         changes = [change for change in changes if change.effect is not ChangeEffect.HARMLESS]
         places = {
@@ -79,11 +94,25 @@ class ChangeEffects:
         self._base.mark_credentials([file for file in self._old_modules if folder_of(file) in places])
         topologies = self._topologies()
         with self._base.entered():
-            old_discards = discards_of(topologies, self._base.workspace)
+            old = [entry for each in discard_lists(topologies, self._base.workspace) for entry in each.entries]
+        new = [entry for each in discard_lists(topologies, self._workspace, self._units) for entry in each.entries]
         uses = uses_of(self._units_at(places), self._workspace) if needs_uses(changes) else []
         uses += self._orphaned_uses(changes)
-        problems = problems_of(changes, old_discards, discards_of(topologies, self._workspace, self._units), uses)
+        advice = cache(partial(self._discard_advice, [change for change in changes if change.effect in LOSSES], places))
+        problems = problems_of(changes, added_entries(old, new), uses, lambda change: advice().of(change))
         return [*problems, *edited_containers(self._units_at(self._edited), self._edited, self._workspace)]
+
+    def _discard_advice(self, losses: Sequence[Change], places: set[str]) -> DiscardAdvice:
+        """Return the advice, which prefers the files that describe the deployments of the losses to those nearby."""
+        described = (unit.described_by for unit in self._units_at(places) if isinstance(unit, Deployment))
+        candidates = [description.file for description in described if description]
+        candidates += (change.new.deployed_by for change in losses if change.new)
+        for folder in sorted({*places, *self._workspace.folders}, reverse=True):
+            candidates.append(join(folder, "topology.yaml"))
+        files = [file for file in dict.fromkeys(candidates) if self._kinds.get(file) == TOPOLOGY]
+        with self._base.entered():
+            old = [entry for each in discard_lists(files, self._base.workspace) for entry in each.entries]
+        return DiscardAdvice(losses, discard_lists(files, self._workspace, self._units), old, self._workspace)
 
     def apply_new_ignores(self, result: FileResult) -> None:
         """Remove the findings that an added ``ignore`` entry matches, if they are in the entry's deployment."""
@@ -269,6 +298,24 @@ class ChangeEffects:
         self.state = compared.state
         claims = claim_changes(old_claims, read_claims(contents), old.workloads.values(), new.workloads.values())
         return [*compared.changes, *claims]
+
+
+def _with_each_limit_once(changes: Iterable[Change]) -> list[Change]:
+    """Keep one change for a lower limit that a resource states, and that its broker's reader finds too."""
+    changes = [*changes]
+    stated = {_line_of(change) for change in changes if _is_limit(change) and not change.old.kind.startswith("store.")}
+    repeats = (change for change in changes if _is_limit(change) and change.old.kind.startswith("store."))
+    dropped = {id(change) for change in repeats if _line_of(change) in stated}
+    return [change for change in changes if id(change) not in dropped]
+
+
+def _is_limit(change: Change) -> bool:
+    return change.effect is ChangeEffect.TRIMMED
+
+
+def _line_of(change: Change) -> tuple[str, int]:
+    file, span = locate(change)
+    return file, span.start.line
 
 
 def _contents(files: Iterable[str], workspace: Workspace) -> dict[str, bytes]:

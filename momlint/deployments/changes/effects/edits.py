@@ -31,7 +31,8 @@ def _judged(edit: FieldEdit, managed: ManagedObject) -> tuple[ChangeEffect, Fiel
             return ChangeEffect.UNCHECKED, edit._replace(needs_value=True)
     else:
         for row in covering:
-            if row.matches(edit.old.value, edit.new.value):
+            has_values = all(value_of(managed, other).value in values for other, values in row.where.items())
+            if has_values and row.matches(edit.old.value, edit.new.value):
                 return row.effect, edit._replace(remedy=row.remedy, actor=row.actor)
     return ChangeEffect.HARMLESS if kind.is_harmless(field) else ChangeEffect.UNCHECKED, edit
 

@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Hashable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import Any
 
 from momlint.base.old_files import old_name
 from momlint.base.phrasing import phrase
 from momlint.deployments.changes.effects.addresses import steps_of
-from momlint.deployments.changes.effects.mentions import Mention, added_entries
+from momlint.deployments.changes.effects.mentions import Mention
 from momlint.deployments.changes.effects.records import (
     Change,
     ChangeEffect,
@@ -19,12 +19,12 @@ from momlint.deployments.changes.effects.records import (
     Persistence,
     RevisionSpan,
 )
-from momlint.deployments.changes.effects.table import DeployingTool, kinds
+from momlint.deployments.changes.effects.table import kinds
 from momlint.deployments.changes.effects.wording import describe, remedy
 from momlint.findings import Problem, Related, Severity
 from momlint.findings.masking.harmless import SECRET_FIELD
 
-__all__ = ["CODES", "count_judged", "describe", "locate", "needs_uses", "not_compared", "problems_of"]
+__all__ = ["CODES", "LOSSES", "count_judged", "describe", "locate", "needs_uses", "not_compared", "problems_of"]
 
 CODES = {
     ChangeEffect.RECREATED: "MOM841",
@@ -36,12 +36,13 @@ CODES = {
     ChangeEffect.REMOVED: "MOM844",
     ChangeEffect.IGNORED: "MOM845",
     ChangeEffect.LEFT_BEHIND: "MOM846",
+    ChangeEffect.TRIMMED: "MOM847",
     ChangeEffect.APPLIED: "MOM847",
     ChangeEffect.UNCHECKED: "MOM848",
 }
 #: The effects whose help offers ``changes.discard``, and all those that it accepts.
-_LOSSES = (ChangeEffect.RECREATED, ChangeEffect.REPLACED, ChangeEffect.PRUNED)
-_DISCARDABLE = (*_LOSSES, ChangeEffect.REMOVED, ChangeEffect.APPLIED, ChangeEffect.CASCADED)
+LOSSES = tuple(effect for effect in ChangeEffect if effect.is_loss or effect is ChangeEffect.TRIMMED)
+_DISCARDABLE = (*LOSSES, ChangeEffect.APPLIED, ChangeEffect.CASCADED)
 
 
 def needs_uses(changes: Sequence[Change]) -> bool:
@@ -50,23 +51,24 @@ def needs_uses(changes: Sequence[Change]) -> bool:
 
 
 def problems_of(
-    changes: Sequence[Change], old_discards: Sequence[Mention], new_discards: Sequence[Mention], uses: Sequence[Mention]
+    changes: Sequence[Change], added: Sequence[Mention], uses: Sequence[Mention], advice: Callable[[Change], str]
 ) -> list[Problem]:
-    """Return a problem for each change that is not accepted, and for each added ``discard`` entry without a change."""
+    """Return a problem for each change that is not accepted, and for each `added` ``discard`` entry without a change.
+
+    `advice` returns the instruction that accepts a loss.
+    """
     changes = [*_reported(changes)]
-    added = added_entries(old_discards, new_discards)
     used = {entry.at for entry in added if any(map(entry.is_about, changes))}
     problems = [_unused(entry) for entry in added if entry.at not in used]
     for change in changes:
         problem = _problem(change)
         use = next((use for use in uses if use.is_about(change)), None)
         if change.effect is ChangeEffect.REMOVED and use and not kinds()[change.old.kind].is_broker:
-            problem = _still_used(problem, use, change)
+            problem = _still_used(problem, use)
         elif change.effect in _DISCARDABLE and any(entry.is_about(change) for entry in added):
             continue
-        elif change.effect in _LOSSES or _removes_broker(change):
-            advice = f"to accept the loss, add `{change.old.shown_name}` to `changes.discard` in `topology.yaml`"
-            problem = replace(problem, help=f"{problem.help}; {advice}, or in a new one with `momlint: 1`")
+        elif change.effect in LOSSES:
+            problem = replace(problem, help=f"{problem.help}; {advice(change)}")
         problems.append(problem)
     # The environments of one root module often have the same change.
     return [*{(problem.file, problem.span, problem.message): problem for problem in problems}.values()]
@@ -158,23 +160,17 @@ def _severity(change: Change) -> Severity | None:
     """Return the severity, or None for that of the rule."""
     is_idle = change.effect is ChangeEffect.LEFT_BEHIND and not kinds()[change.old.kind].is_route
     is_possible = change.effect is ChangeEffect.CASCADED and not change.dependants
-    if is_idle or is_possible or change.persistence is not Persistence.KEPT:
+    if is_idle or is_possible or change.effect is ChangeEffect.APPLIED or change.persistence is not Persistence.KEPT:
         return Severity.NOTE
-    return Severity.WARNING if change.effect is ChangeEffect.UNSUPPORTED or _removes_broker(change) else None
+    return Severity.WARNING if change.effect in (ChangeEffect.UNSUPPORTED, ChangeEffect.CASCADED) else None
 
 
-def _removes_broker(change: Change) -> bool:
-    kind = kinds()[change.old.kind]
-    return change.effect is ChangeEffect.REMOVED and kind.is_broker and kind.tool is not DeployingTool.RUNTIME
-
-
-def _still_used(problem: Problem, use: Mention, change: Change) -> Problem:
+def _still_used(problem: Problem, use: Mention) -> Problem:
     return replace(
         problem,
         message=phrase("change-still-used", effect=problem.message, user=use.user),
         help=f"remove that use first; {problem.help}",
         related=(Related(*use.at, "still named here"),),
-        severity=Severity.ERROR if change.persistence is Persistence.KEPT else Severity.NOTE,
     )
 
 

@@ -30,8 +30,8 @@ from momlint.deployments.changes.effects.tracking import ObjectPair, pairs_of, s
 #: The effects that an effect of the same object makes irrelevant.
 _OVERRIDES = {
     ChangeEffect.RECREATED: frozenset(ChangeEffect) - {ChangeEffect.RECREATED},
-    ChangeEffect.REFUSED: frozenset({ChangeEffect.APPLIED, ChangeEffect.REPLACED}),
-    ChangeEffect.REPLACED: frozenset({ChangeEffect.APPLIED, ChangeEffect.UNSUPPORTED}),
+    ChangeEffect.REFUSED: frozenset({ChangeEffect.APPLIED, ChangeEffect.TRIMMED, ChangeEffect.REPLACED}),
+    ChangeEffect.REPLACED: frozenset({ChangeEffect.APPLIED, ChangeEffect.TRIMMED, ChangeEffect.UNSUPPORTED}),
 }
 
 

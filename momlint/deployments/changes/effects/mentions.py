@@ -11,6 +11,7 @@ from momlint.base.drives import is_within
 from momlint.base.phrasing import phrase
 from momlint.deployments.changes.effects.records import Change, RevisionSpan
 from momlint.findings import Place, Span
+from momlint.findings.locations import FILE_START
 from momlint.model.opened import Opened, real_location
 from momlint.model.topology.load import LoadedTopology
 from momlint.model.topology.model import TopologyFile
@@ -41,6 +42,8 @@ class Mention(NamedTuple):
         if self.name != change.old.shown_name:
             return False
         sources = {managed.deployed_by or managed.at.file for managed in (change.old, change.new) if managed}
+        if self.at.file in sources:  # A design lists one of its own stores.
+            return True
         if not self.files:
             # A path to one file, such as ``main.tf``, stands for the deployment in its folder.
             top = _folder(self.path) if os.path.isfile(self.path) else self.path
@@ -50,16 +53,32 @@ class Mention(NamedTuple):
         return not sources.isdisjoint((*self.files, *map(_folder, self.files)))
 
 
-def discards_of(files: Iterable[str], workspace: Workspace, units: Sequence[Unit] = ()) -> list[Mention]:
-    """Return the entries of ``changes.discard`` in topology files. `units` resolve the deployments that they name."""
+class DiscardList(NamedTuple):
+    """The ``changes.discard`` of a topology file, which may be empty. `files` and `path` are as in `Mention`."""
+
+    file: str
+    entries: Sequence[Mention]
+    files: frozenset[str]
+    path: str
+    has_key: bool
+
+    def entry_for(self, name: str) -> Mention:
+        """Return the entry that the file would have if it listed a name."""
+        return Mention(name, RevisionSpan(self.file, FILE_START), self.files, self.path)
+
+
+def discard_lists(files: Iterable[str], workspace: Workspace, units: Sequence[Unit] = ()) -> list[DiscardList]:
+    """Return the list of each topology in some files. `units` resolve the deployments that they name."""
     deployments = [unit for unit in units if isinstance(unit, Deployment)]
-    entries = []
+    lists = []
     for file in files:
         for number, loader in enumerate(attempt(partial(outlines_of, file, workspace)) or ()):
             loaded = loader.loaded
             described = (unit for unit in deployments if unit.described_by and unit.described_by[:2] == (file, number))
             path, members = os.curdir, frozenset(member for unit in described for member in unit.files)
+            entries, has_key = [], False
             for document, model in _models(loaded):
+                has_key = has_key or (document == 0 and model.changes is not None)
                 if isinstance(model.deployment, str):
                     path = join(folder_of(file), model.deployment)
                 elif model.deployment is not None:
@@ -69,7 +88,8 @@ def discards_of(files: Iterable[str], workspace: Workspace, units: Sequence[Unit
                 for index, name in enumerate((model.changes and model.changes.discard) or ()):
                     at = _locate(loaded, discard_place(document, index))
                     entries.append(Mention(name, at, members, path))
-    return entries
+            lists.append(DiscardList(file, entries, members, path, has_key))
+    return lists
 
 
 def added_entries(old: Sequence[Mention], new: Sequence[Mention]) -> list[Mention]:

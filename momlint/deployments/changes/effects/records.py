@@ -207,7 +207,9 @@ class ChangeEffect(enum.StrEnum):
     CASCADED = "cascaded"
     IGNORED = "ignored"
     LEFT_BEHIND = "left-behind"
-    #: The edit applies, and affects the stored messages, as a shorter retention does.
+    #: The edit applies, and deletes stored messages, as a shorter retention does.
+    TRIMMED = "trimmed"
+    #: The edit applies, and needs care, as further partitions do.
     APPLIED = "applied"
     UNCHECKED = "unchecked"
     #: The edit loses nothing, or another change of the same object decides the outcome. It is counted, not reported.
@@ -249,6 +251,9 @@ class Change:
     dependants: tuple[NamedObject, ...] = ()
     #: All objects that have these edits at the same place, if one note stands for them.
     sharers: tuple[NamedObject, ...] = ()
+    #: The message and the help, if the plan of a design words them.
+    reason: str = ""
+    advice: str = ""
 
     @property
     def persistence(self) -> Persistence:

@@ -53,6 +53,8 @@ class EffectRow(NamedTuple):
     unless_new: Sequence[str] = ()
     trait: str = ""
     unless_trait: str = ""
+    #: The values that other fields of the object must have.
+    where: Mapping[str, Sequence[str]] = {}
     #: Whether the row covers only the addition of an argument that a policy can set instead.
     policy_keys: bool = False
 

@@ -31,7 +31,7 @@ _CASCADE_REMEDIES = {
 
 def describe(change: Change) -> str:
     """Return the sentence that states a change."""
-    effect = _effect(change)
+    effect = change.reason or _effect(change)
     if change.effect.is_loss and change.old.contents:
         effect = phrase("change-with-contents", effect=effect, stores=_listed(change.old.contents))
     if change.effect is ChangeEffect.UNCHECKED or change.persistence is Persistence.KEPT:
@@ -71,6 +71,8 @@ def _effect(change: Change) -> str:
             return phrase("change-refused", actor=actor, subject=subject, cause=cause)
         case ChangeEffect.UNSUPPORTED:
             return phrase("change-unsupported", actor=change.edits[0].actor or kind.actor, subject=subject, cause=cause)
+        case ChangeEffect.TRIMMED:
+            return phrase("change-trimmed", subject=subject, cause=cause)
         case ChangeEffect.CASCADED if change.dependants:
             return phrase("change-cascaded", subject=subject, dependants=_listed(change.dependants), cause=cause)
         case ChangeEffect.CASCADED:
@@ -146,6 +148,8 @@ def _value(value: FieldValue) -> str:
 def remedy(change: Change) -> str:
     """Return the safe way to make a change."""
     old, kind = change.old, kinds()[change.old.kind]
+    if change.advice:
+        return change.advice
     if change.effect is ChangeEffect.UNCHECKED and change.edits and not change.edits[0].needs_value:
         return f"check in the product's manual that an existing {kind.noun} accepts this edit and keeps its data"
     if change.effect is ChangeEffect.CASCADED and change.new is not None:

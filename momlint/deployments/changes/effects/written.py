@@ -1,7 +1,8 @@
 """Settles the changes in a folder that ``render --to compose`` has written.
 
 ``render`` has compared the plans, and its jobs and labels apply each change that it has accepted. So nothing in its
-unedited files is ignored, left behind or unchecked. A change that discards messages keeps its finding.
+unedited files is ignored, left behind or unchecked, and a broker that it retires keeps its volume. A lower limit keeps
+its finding, unless the comparison of the design has one.
 """
 
 from __future__ import annotations
@@ -11,6 +12,7 @@ from collections.abc import Collection, Iterable, Iterator
 from dataclasses import replace
 from typing import Final
 
+from momlint.base.drives import is_within
 from momlint.deployments.changes.effects.findings import locate
 from momlint.deployments.changes.effects.records import Change, ChangeEffect
 from momlint.model.units import Deployment, Unit
@@ -18,7 +20,12 @@ from momlint.model.written_files import COMPOSE_FILE, LIST_FILE, FileList, Inval
 from momlint.revisions.base_copy import BaseCopy
 from momlint.source.workspace import Workspace, attempt
 
-_APPLIED_BY_THE_START: Final = (ChangeEffect.IGNORED, ChangeEffect.LEFT_BEHIND, ChangeEffect.UNCHECKED)
+_APPLIED_BY_THE_START: Final = (
+    ChangeEffect.IGNORED,
+    ChangeEffect.LEFT_BEHIND,
+    ChangeEffect.UNCHECKED,
+    ChangeEffect.REMOVED,
+)
 
 
 def rendered_files(units: Iterable[Unit], base: BaseCopy, workspace: Workspace) -> set[str]:
@@ -51,6 +58,21 @@ def settled(changes: Iterable[Change], rendered: Collection[str]) -> Iterator[Ch
                 others.append(part)
         if others:
             yield replace(change, edits=tuple(edit for part in others for edit in part.edits))
+
+
+def without_repeats(changes: Iterable[Change], of_designs: Iterable[Change], units: Iterable[Unit]) -> list[Change]:
+    """Omit the lower limits in the written folders of the designs that have one themselves."""
+    designs = {change.new.deployed_by for change in of_designs if change.new and change.effect is ChangeEffect.TRIMMED}
+    folders = []
+    for unit in units:
+        if isinstance(unit, Deployment) and unit.written_folder and unit.described_by:
+            folders += [unit.written_folder] if unit.described_by.file in designs else []
+    kept = []
+    for change in changes:
+        is_written = any(is_within(change.old.deployed_by, folder) for folder in folders)
+        if not (is_written and change.effect is ChangeEffect.TRIMMED):
+            kept.append(change)
+    return kept
 
 
 def _list_in(folder: str, workspace: Workspace) -> FileList | None:

@@ -32,25 +32,25 @@ def staged(name):
 
 
 CASES = {
-    "name": (queue("QueueName: a"), queue("QueueName: b"), "MOM843 warning"),
-    "name with a parameter": (queue(staged("a")), queue(staged("b")), "MOM843 warning"),
-    "first name": (queue(), queue(staged("a")), "MOM843 warning"),
+    "name": (queue("QueueName: a"), queue("QueueName: b"), "MOM843 error"),
+    "name with a parameter": (queue(staged("a")), queue(staged("b")), "MOM843 error"),
+    "first name": (queue(), queue(staged("a")), "MOM843 error"),
     "name that may be equal": (queue("QueueName: live-a"), queue(staged("a")), "MOM848 note"),
     "other function": (queue(staged("a")), queue("QueueName: !Join ['-', [!Ref Stage, a]]"), ""),
     "retained replacement": (queue(), queue("FifoQueue: true", KEEP_OLD), "MOM846 note"),
-    "replacement despite DeletionPolicy": (queue("", RETAIN), queue("FifoQueue: true", RETAIN), "MOM843 warning"),
+    "replacement despite DeletionPolicy": (queue("", RETAIN), queue("FifoQueue: true", RETAIN), "MOM843 error"),
     "base that AWS refused": (queue("QueueName: a.fifo"), queue("QueueName: a.fifo, FifoQueue: true"), ""),
     "replacement under one name": (broker("SINGLE_INSTANCE"), broker("CLUSTER_MULTI_AZ"), "MOM842 error"),
-    "logical id": (queue(), queue(logical_id="Work"), "MOM843 warning"),
+    "logical id": (queue(), queue(logical_id="Work"), "MOM843 error"),
     "logical id under one name": (queue(staged("a")), queue(staged("a"), "", "Work"), "MOM842 error"),
     "retained logical id": (queue("", RETAIN), queue("", RETAIN, "Work"), "MOM846 note"),
-    "policy that comes too late": (queue(), queue("", RETAIN, "Work"), "MOM843 warning"),
-    "removal": (queue(), "", "MOM844 note"),
-    "removal despite UpdateReplacePolicy": (queue("", KEEP_OLD), "", "MOM844 note"),
+    "policy that comes too late": (queue(), queue("", RETAIN, "Work"), "MOM843 error"),
+    "removal": (queue(), "", "MOM844 error"),
+    "removal despite UpdateReplacePolicy": (queue("", KEEP_OLD), "", "MOM844 error"),
     "unknown policy": (queue("", "DeletionPolicy: !If [Live, Retain, Delete]"), "", "MOM848 note"),
-    "false condition": (queue(), queue("", "Condition: Never"), "MOM844 note"),
+    "false condition": (queue(), queue("", "Condition: Never"), "MOM844 error"),
     "open condition": (queue(), queue("", "Condition: Live"), "MOM848 note"),
-    "retention": (queue(), queue("MessageRetentionPeriod: 60"), "MOM847 note"),
+    "retention": (queue(), queue("MessageRetentionPeriod: 60"), "MOM847 error"),
     "timeout": (queue(), queue("VisibilityTimeout: 90"), ""),
     "key": (queue(), queue("KmsMasterKeyId: alias/jobs"), "MOM848 note"),
     "broken file": (queue(), queue("["), "MOM848 note"),
@@ -87,7 +87,7 @@ def test_a_serverless_service_is_a_stack():
         "      Type: AWS::SQS::Queue\n      Properties:\n        QueueName: ${self:custom.queue}\n"
     )
     report = check_change({"serverless.yml": service}, {"serverless.yml": service.replace("jobs", "work")})
-    assert effects_in(report) == ["MOM843 warning"]
+    assert effects_in(report) == ["MOM843 error"]
 
 
 def test_discard_accepts_a_replacement():

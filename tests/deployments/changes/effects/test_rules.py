@@ -90,16 +90,21 @@ def test_removing_a_store_that_is_still_named_is_an_error(file, rest):
     assert file in [place.file for place in finding.related]
 
 
-def test_removing_the_last_store_with_its_use_is_a_note():
+def still_named(report):
+    (finding,) = (finding for finding in report.findings if finding.code == "MOM844")
+    return "still names it" in finding.message
+
+
+def test_a_use_that_goes_with_the_last_store_does_not_count():
     before = {"main.tf": PROVIDER + topic(), "compose.yaml": USERS["compose.yaml"]}
     report = check_change(before, {"main.tf": PROVIDER, "compose.yaml": USERS["compose.yaml"].replace("orders", "x")})
-    assert "MOM844 note" in codes(report)
+    assert not still_named(report)
 
 
 def test_a_client_that_has_left_the_broker_uses_none_of_its_stores():
     before = {"main.tf": PROVIDER + topic(), "compose.yaml": USERS["compose.yaml"]}
     moved = USERS["compose.yaml"].replace("KAFKA_BOOTSTRAP_SERVERS: log.shop.example:9092", "RABBITMQ_HOST: mq.example")
-    assert "MOM844 note" in codes(check_change(before, {"main.tf": PROVIDER, "compose.yaml": moved}))
+    assert not still_named(check_change(before, {"main.tf": PROVIDER, "compose.yaml": moved}))
 
 
 def test_a_file_with_only_discards_covers_its_folder():

@@ -49,7 +49,7 @@ EDITS = {
     "equal value": (topic(), topic(partitions='"${2 * 3}"'), ""),
     "another file": (topic(), {"main.tf": None, "topics.tf": topic()}, ""),
     "last store": (topic(), "", "removed"),
-    "shorter retention": (retention(-1), retention(1000), "applied"),
+    "shorter retention": (retention(-1), retention(1000), "trimmed"),
     "unlimited retention": (retention(1000), retention(-1), ""),
     "chain": (topic(), topic("c") + moved(B, "kafka_topic.c") + moved(A, B), ""),
     "reversed move": (topic(), topic("b") + moved(B, A), "recreated"),
@@ -138,12 +138,12 @@ EDITS = {
 def test_effect(before, after, effects):
     changes = terraform_changes(before, after)
     assert [change.effect for change in changes] == effects.split()
-    assert len(problems_of(changes, [], [], [])) == len(changes)
+    assert len(problems_of(changes, [], [], lambda _: "accept it")) == len(changes)
     assert pickle.loads(pickle.dumps(changes)) == changes
 
 
 def only_problem(before, after):
-    (problem,) = problems_of(terraform_changes(before, after), [], [], [])
+    (problem,) = problems_of(terraform_changes(before, after), [], [], lambda _: "accept it")
     return problem
 
 

@@ -24,7 +24,7 @@ def _in_folder(tmp_path, monkeypatch):
 def test_a_renamed_stateful_set_names_the_queues_that_it_leaves():
     finding, *dropped_promises = check_change(BIKES, {MANIFEST: RENAMED, "topology.yaml": None}).findings
     assert {note.code for note in dropped_promises} == {"MOM857"}
-    assert (finding.code, finding.severity) == ("MOM843", "warning")
+    assert (finding.code, finding.severity) == ("MOM843", "error")
     assert RENAMED.splitlines()[finding.span.start.line - 1] == "  name: broker"
     assert "`data-broker-0/mnesia`" in finding.message
     assert "`mailer.receipts`" in finding.message
@@ -48,14 +48,14 @@ def service(added):
 
 
 COMPOSE_EDITS = {
-    "volume": (COMPOSE.replace("data:", "store:"), "MOM843 warning"),
+    "volume": (COMPOSE.replace("data:", "store:"), "MOM843 error"),
     "volume under its old name": (COMPOSE.replace("data:", "store:").replace("{}", "{name: mill_data}"), ""),
-    "external volume": (COMPOSE.replace("{}", "{external: true}"), "MOM843 warning"),
+    "external volume": (COMPOSE.replace("{}", "{external: true}"), "MOM843 error"),
     "volume driver": (COMPOSE.replace("{}", "{driver: nfs}"), "MOM848 note"),
-    "no volume": (COMPOSE.replace("    - data:/var/lib/rabbitmq\n", ""), "MOM843 warning"),
-    "mount point": (COMPOSE.replace("/var/lib/rabbitmq", "/var/lib/rabbitmq/mnesia"), "MOM843 warning"),
-    "no host name": (COMPOSE.replace("    hostname: loom\n", ""), "MOM843 warning"),
-    "project name": (f"name: shed\n{COMPOSE}", "MOM843 warning"),
+    "no volume": (COMPOSE.replace("    - data:/var/lib/rabbitmq\n", ""), "MOM843 error"),
+    "mount point": (COMPOSE.replace("/var/lib/rabbitmq", "/var/lib/rabbitmq/mnesia"), "MOM843 error"),
+    "no host name": (COMPOSE.replace("    hostname: loom\n", ""), "MOM843 error"),
+    "project name": (f"name: shed\n{COMPOSE}", "MOM843 error"),
     "stated project name": (f"name: mill\n{COMPOSE}", ""),
     "service name": (COMPOSE.replace("  loom:", "  frame:"), ""),
     "patch release": (COMPOSE.replace("4.2", "4.2.5"), ""),
@@ -99,11 +99,11 @@ def deployment(name="bus", claim_name="store", label="bus", replicas=1):
 CLAIM_EDITS = {
     "workload name": (deployment("hub"), ""),
     "selector": (deployment(label="hub"), "MOM842 error"),
-    "namespace": ({"bus.yaml": deployment()["bus.yaml"].replace("works", "shop")}, "MOM843 warning"),
+    "namespace": ({"bus.yaml": deployment()["bus.yaml"].replace("works", "shop")}, "MOM843 error"),
     "no replicas": (deployment(replicas=0), "MOM848 note"),
-    "removed workload": ({"bus.yaml": None}, "MOM844 warning"),
-    "claim name": (deployment(claim_name="disk") | claim("disk"), "MOM843 warning"),
-    "removed claim": ({"claim.yaml": None}, "MOM844 warning"),
+    "removed workload": ({"bus.yaml": None}, "MOM844 error"),
+    "claim name": (deployment(claim_name="disk") | claim("disk"), "MOM843 error"),
+    "removed claim": ({"claim.yaml": None}, "MOM844 error"),
     "moved claim": ({"claim.yaml": None, "disk.yaml": claim()["claim.yaml"]}, ""),
     "smaller claim": (claim(size="1Gi"), "MOM842 error"),
     "equal claim": (claim(size="8192Mi"), ""),

@@ -10,6 +10,7 @@ from momlint.deployments.changes.effects.edits import value_of
 from momlint.deployments.changes.effects.identities import matched_groups, may_be_equal
 from momlint.deployments.changes.effects.matching import compare_pair
 from momlint.deployments.changes.effects.records import Change, ChangeEffect, FieldValue, ManagedObject, Persistence
+from momlint.deployments.changes.effects.workloads.limits import LIMIT_FIELDS, RETENTION
 from momlint.deployments.changes.effects.workloads.reading import FIXED_FIELDS, NODE_NAME, Workload
 from momlint.deployments.changes.effects.workloads.volumes import DATA_FOLDER
 from momlint.source.values import folder_of
@@ -98,6 +99,9 @@ def _edited(before: Workload, after: Workload) -> list[Change]:
         if (field in old_fields) != (field in new_fields):
             old_fields.setdefault(field, FieldValue(None))
             new_fields.setdefault(field, FieldValue("" if new.persistence is Persistence.LOST else None))
+    old_fields, new_fields = _with_known_limits(old_fields, new_fields), _with_known_limits(new_fields, old_fields)
+    if RETENTION in new_fields:
+        traits.add("has-retention")
     comparable = [field for field in FIXED_FIELDS if field in old_fields and field in new_fields]
     old_fields, new_fields = _with_fixed(old_fields, comparable), _with_fixed(new_fields, comparable)
     folders = {fields.get(DATA_FOLDER, FieldValue(None)).value for fields in (old_fields, new_fields)}
@@ -105,7 +109,26 @@ def _edited(before: Workload, after: Workload) -> list[Change]:
     ignored = frozenset({NODE_NAME, "address"} if len(folders - {None}) > 1 else ())
     new = replace(new, fields=new_fields, traits=frozenset(traits), ignored_fields=ignored)
     changes = compare_pair(replace(old, kind=new.kind, address=new.address, fields=old_fields), new)
-    return [replace(change, old=replace(change.old, address=old.address)) for change in changes]
+    changes = [replace(change, old=replace(change.old, address=old.address)) for change in changes]
+    if not any(change.effect.is_loss for change in changes):
+        changes += _trimmed_stores(before, after)
+    return changes
+
+
+def _trimmed_stores(before: Workload, after: Workload) -> Iterator[Change]:
+    """Yield the topics and queues that a command or a policy gives a lower limit."""
+    successors = {(store.kind, store.address): store for store in after.stores}
+    for old in before.stores:
+        new = successors.get((old.kind, old.address))
+        if new is not None and not new.ignored_fields.issuperset(LIMIT_FIELDS):
+            old_fields, fields = _with_known_limits(old.fields, new.fields), _with_known_limits(new.fields, old.fields)
+            changes = compare_pair(replace(old, fields=old_fields), replace(new, fields=fields))
+            yield from (change for change in changes if change.effect is ChangeEffect.TRIMMED)
+
+
+def _with_known_limits(fields: Mapping[str, FieldValue], others: Mapping[str, FieldValue]) -> dict[str, FieldValue]:
+    """Omit the limits that are unknown in the other revision. The edit of their setting is then not compared."""
+    return {field: value for field, value in fields.items() if field in others or field not in LIMIT_FIELDS}
 
 
 def _with_fixed(fields: Mapping[str, FieldValue], comparable: Collection[str]) -> dict[str, FieldValue]:

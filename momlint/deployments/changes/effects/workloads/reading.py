@@ -19,6 +19,7 @@ from momlint.deployments.changes.effects.records import (
     persistence_of,
 )
 from momlint.deployments.changes.effects.table import kinds
+from momlint.deployments.changes.effects.workloads.limits import default_limits, limited_stores
 from momlint.deployments.changes.effects.workloads.volumes import claim_of, storage_fields
 from momlint.model.facts.stores import Cluster, ClusterMember
 from momlint.model.network.broker import Broker
@@ -51,6 +52,8 @@ class Workload(NamedTuple):
     folder_name: str = ""
     #: False if Kubernetes refuses to create it.
     can_exist: bool = True
+    #: The topics and queues of its cluster, with their limits.
+    stores: tuple[ManagedObject, ...] = ()
 
 
 class _Runner(NamedTuple):
@@ -110,6 +113,7 @@ def _workload(runner: _Runner) -> Workload:
         claim=claim_of(service, folder) if service and folder else "",
         folder_name="" if is_named else project.compose_name,
         can_exist=definition is None or _can_exist(definition, fields),
+        stores=tuple(limited_stores(managed, runner.cluster, project, service.container.requests if service else ())),
     )
 
 
@@ -138,7 +142,7 @@ def _persistence(runner: _Runner) -> Persistence:
 
 def _fields(runner: _Runner) -> dict[str, FieldValue]:
     service, project = runner.service, runner.project
-    fields: dict[str, FieldValue] = {}
+    fields = default_limits(runner.cluster, project)
     if service is not None and runner.member.data is not None:
         fields |= storage_fields(service, runner.member.data, project)
     if service is not None and service.definition is not None:

@@ -91,7 +91,8 @@ def _limit(settings: JsonObject, key: str, value: Token, setting: LimitSetting) 
     if re.fullmatch("[0-9]{1,30}", value.text):
         amount = int(value.text) if setting.unit == (1, 1) else int(value.text) * Fraction(*setting.unit)
     location = settings.document.broker.file_of(value.at), value.at.span
-    return ConfiguredLimit(amount, key, location, setting=setting._replace(name=key, also=()))
+    own_setting = setting._replace(name=key, also=())
+    return ConfiguredLimit(amount, key, location, setting=own_setting, is_policy=not key.startswith("x-"))
 
 
 def declared_durability(declaration: JsonObject, queue: RabbitQueue) -> Durability:

@@ -1,0 +1,76 @@
+"""Lists the items of a design that hold messages, without printing any file. No limit of Compose stops that."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import Final, NamedTuple
+
+from momlint.analysers.bridged.plan.design import Design
+from momlint.deployments.plans.items import Item, Kind
+
+
+class PlannedStores(NamedTuple):
+    """Some items with their kinds. They include those by which a later plan keeps the names of the stores."""
+
+    kinds: Sequence[Kind]
+    items: Sequence[Item]
+
+
+def planned_stores(design: Design) -> PlannedStores:
+    """Return the stores of a design. Raises `TooLarge`."""
+    return _BY_PRODUCT[str(design.topology.product)](design)
+
+
+def _of_kafka(design: Design) -> PlannedStores:
+    from momlint.analysers.bridged.model.mirrored_names import MirroredNames
+    from momlint.analysers.bridged.plan.kafka.building import kafka_plan
+    from momlint.analysers.bridged.plan.kafka.history import History
+    from momlint.analysers.bridged.plan.kafka.retentions import planned_retentions
+    from momlint.deployments.plans import kafka_items
+
+    plan, history = kafka_plan(design), History(design.earlier)
+    retentions = planned_retentions(plan.clusters, plan.flows, MirroredNames(design.net), history)
+    items: list[Item] = []
+    for cluster in plan.clusters:
+        items += kafka_items.server_items(cluster)
+        items += kafka_items.topic_items(cluster, retentions, history.topics[cluster.name])
+    return PlannedStores(kafka_items.KINDS, items)
+
+
+def _of_mosquitto(design: Design) -> PlannedStores:
+    from momlint.analysers.bridged.plan.mosquitto.brokers import mosquitto_plan
+    from momlint.deployments.plans.mosquitto_items import DATABASE, items_of
+
+    return PlannedStores([DATABASE], [item for item in items_of(mosquitto_plan(design)) if item.kind is DATABASE])
+
+
+def _of_nats(design: Design) -> PlannedStores:
+    from momlint.analysers.bridged.plan.nats.plan import NatsPlan
+    from momlint.deployments.plans.nats_items import NatsItems, stream_definitions
+
+    plan = NatsPlan(design)
+    items = NatsItems(plan, stream_definitions(plan))
+    return PlannedStores(items.kinds, items.items)
+
+
+def _of_rabbitmq(design: Design) -> PlannedStores:
+    from momlint.analysers.bridged.plan.rabbitmq.definitions import Plan
+    from momlint.analysers.bridged.plan.rabbitmq.links import planned_links
+    from momlint.analysers.bridged.plan.rabbitmq.refusals import link_refusals
+    from momlint.deployments.plans.rabbitmq_items import BrokerItems
+    from momlint.model.topology.exchanges import exchanges_of
+
+    exchanges = exchanges_of(design.topology)
+    links = [link for link in planned_links(design, exchanges) if not link_refusals(design, link)]
+    brokers = Plan(design, exchanges, links).brokers
+    source = BrokerItems(brokers, design.earlier)
+    items = [item for broker in brokers for item in source.of(broker, (), (), design.topology.place)]
+    return PlannedStores(source.kinds, items if any(broker.queues for broker in brokers) else ())
+
+
+_BY_PRODUCT: Final[dict[str, Callable[[Design], PlannedStores]]] = {
+    "kafka": _of_kafka,
+    "mosquitto": _of_mosquitto,
+    "nats": _of_nats,
+    "rabbitmq": _of_rabbitmq,
+}
