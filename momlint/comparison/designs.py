@@ -21,6 +21,7 @@ from momlint.revisions.base_copy import BaseCopy
 from momlint.revisions.changed_texts import ChangedTexts
 from momlint.revisions.edited_files import relative_name
 from momlint.source.readers import read_any
+from momlint.source.utf8 import as_utf8
 from momlint.source.workspace import Workspace, attempt
 from momlint.units.alone import contents_alone
 from momlint.units.opening import open_unit
@@ -55,7 +56,10 @@ def edited_designs(
 def _open_design(file: str, workspace: Workspace) -> Opened | None:
     """Open a file without its deployment, unless it names no product that has a plan."""
     access = workspace.topology_access(file)
-    loaders = read_without_tables(read_any(access.read(file), file), access)
+    data = access.read(file)
+    if not any(key in as_utf8(data) for key in (b"product", b"include")):
+        return None
+    loaders = read_without_tables(read_any(data, file), access)
     models = (checked.model for loader in loaders for checked in loader.checked)
     if not any(model and model.routing and model.routing.product in PLANNED_PRODUCTS for model in models):
         return None

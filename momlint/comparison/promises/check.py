@@ -25,7 +25,7 @@ from momlint.lint.results import FileResult, add_problem
 from momlint.lint.trials.budget import Budget
 from momlint.lint.trials.running import Trials, trial_options
 from momlint.model.opened import Opened, without_included
-from momlint.model.topology import LoadedTopology
+from momlint.model.topology import LoadedTopology, Topic
 from momlint.model.units import Unit, file_count
 from momlint.revisions.affected import names_in
 from momlint.revisions.base_copy import BaseCopy
@@ -37,6 +37,7 @@ from momlint.units.opening import open_unit
 from momlint.units.reopening import open_regrouped
 
 _CODE: Final = "MOM857"
+_WITHOUT_COMMENTS: Final = (".csv", ".tsv")
 #: The search for the edited lines of one run reads its inputs this often, and takes this many steps.
 _MAX_TRIALS, _MIN_TRIALS, _MAX_STEPS = 24, 2, 400_000
 
@@ -68,6 +69,8 @@ class WeakerPromises:
         for file in self._old_topologies:
             for weakening in self._weakenings(file, self._new_topologies, finds_leaks=True):
                 self._files.setdefault(weakening, file)
+            if file not in self._new_topologies:
+                self._files |= dict.fromkeys(self._leaks_without_file(file, new_units), file)
 
     @property
     def opened(self) -> tuple[OpenedFiles, OpenedFiles]:
@@ -105,14 +108,14 @@ class WeakerPromises:
         """Return a help that quotes the base, if a hunk of a topology file `is_whole` cause of a weaker promise."""
         values = self._values
         if not (is_whole and hunk.text and hunk.file in values.understanding.topology_files):
-            return _help(weakening.remedy, weakening)
+            return _help(weakening.remedy, weakening, hunk.file)
         lines, start = texts.lines(hunk.file), hunk.lines.start
         shown = mask_lines(values.masked(hunk.file, lines, ()))
         restored = mask_lines(values.masked(hunk.file, applied(lines, [hunk]), ()))
         undoing = Undoing(hunk, lines, shown, [restored[start + offset] for offset in range(len(hunk.text))])
         instruction = undoing.instruction(names_line=True)
         remedy = instruction if weakening.remedy == RESTORE else f"{weakening.remedy}, or {instruction}"
-        return undoing.with_old_lines(_help(remedy, weakening))
+        return undoing.with_old_lines(_help(remedy, weakening, hunk.file))
 
     @cached_property
     def _values(self) -> ReadValues:
@@ -149,6 +152,25 @@ class WeakerPromises:
 
                 weakenings = reduce(with_leaks, successors, weakenings)
             yield from weakenings
+
+    def _leaks_without_file(self, file: str, units: Sequence[Unit]) -> Iterator[Weakening]:
+        """Yield the leaks of the deployments that have lost their topology file, and so every ``never``."""
+        olds = [old for old in self._old_topologies[file] if old.topology and any(map(_forbids, old.topology.topics))]
+        if not olds:
+            return
+        from momlint.comparison.promises.leaks import with_leaks
+
+        workspace = self._options.workspace()
+        bare = [unit for unit in units if not isinstance(unit, str) and unit.described_by is None]
+        opened = [workspace.in_time(partial(open_unit, unit, workspace), file_count(unit)) for unit in bare]
+        candidates = [loaded for each in opened for loaded in each.topologies]
+        for old in olds:
+            if successors_of(old, [*chain(*self._new_topologies.values())]):
+                continue
+            successors = successors_of(old, candidates)
+            allowed = [weakening for weakening in weaker_promises(old, successors) if weakening.allowed]
+            leaks = (weakening for weakening in reduce(with_leaks, successors, allowed) if weakening.leaks)
+            yield from (leak._replace(is_acceptable=False) for leak in leaks)
 
     def _hunks(self, file: str, texts: ChangedTexts) -> list[Hunk]:
         """Return the edits of the files that either version of a topology file reads."""
@@ -194,10 +216,22 @@ def notes_of(weakenings: Iterable[Weakening], options: Options) -> FileResult:
     return result
 
 
-def _help(remedy: str, weakening: Weakening) -> str:
-    if weakening.leaks:
-        return f"{remedy}, and narrow the links; to let the topic arrive, add `# momlint: ignore[{_CODE}]` to this line"
-    return f"{remedy}, unless the change means to promise less"
+def _forbids(topic: Topic) -> bool:
+    return bool(topic.never or topic.clients_in("never"))
+
+
+def _help(remedy: str, weakening: Weakening, file: str = "") -> str:
+    """Return the help of a weaker promise. `file` has the edit at which it is reported, if one does."""
+    if not weakening.leaks:
+        return f"{remedy}, unless the change means to promise less"
+    comment = f"`# momlint: ignore[{_CODE}]`"
+    if not weakening.is_acceptable:
+        acceptance = f"first remove only this `never`, with {comment}, in a change of its own"
+    elif file.lower().endswith(_WITHOUT_COMMENTS):
+        acceptance = f"add {comment} to the line of the topology file that names this file"
+    else:
+        acceptance = f"add {comment} to this line"
+    return f"{remedy}, and narrow the links; to let the topic arrive, {acceptance}"
 
 
 def _identity(weakening: Weakening) -> tuple[str, str, Span]:

@@ -45,6 +45,8 @@ class Weakening(NamedTuple):
     #: The routes that it no longer forbids, until `leaks` says that one of them delivers.
     allowed: tuple[AllowedRoutes, ...] = ()
     leaks: bool = False
+    #: False if its file is gone, so that no comment can accept it.
+    is_acceptable: bool = True
 
 
 class LowerEntry(NamedTuple):

@@ -162,6 +162,8 @@ def _severity(change: Change) -> Severity | None:
     is_possible = change.effect is ChangeEffect.CASCADED and not change.dependants
     if is_idle or is_possible or change.effect is ChangeEffect.APPLIED or change.persistence is not Persistence.KEPT:
         return Severity.NOTE
+    if change.effect is ChangeEffect.PRUNED and kinds()[change.old.kind].is_created_once:
+        return Severity.WARNING
     return Severity.WARNING if change.effect in (ChangeEffect.UNSUPPORTED, ChangeEffect.CASCADED) else None
 
 

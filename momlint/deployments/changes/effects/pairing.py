@@ -94,6 +94,8 @@ def _comparable(managed: ManagedObject, other: ManagedObject) -> ManagedObject:
     else:
         fields |= {name: value for name, value in managed.fields.items() if name.startswith(("arguments.", "config."))}
     for name, value in other.fields.items():
+        if name.startswith("config.") and name in fields and value.at is None and fields[name].at is None:
+            del fields[name]  # The finding of its cluster stands for a value that both revisions inherit.
         # The same text is no edit, even if only one revision can evaluate it.
         if value.value is None and name in fields and fields[name].expression == value.expression:
             fields[name] = replace(fields[name], value=None)

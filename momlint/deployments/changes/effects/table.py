@@ -115,6 +115,8 @@ class ObjectKind(NamedTuple):
     is_route: bool = False
     #: Whether it is a broker, a part of a cluster or a volume, and so holds other stores.
     is_broker: bool = False
+    #: Whether the broker refuses to create it twice. Of two resources with one name, only one then has the object.
+    is_created_once: bool = False
     #: The setting that makes the object outlive its Kubernetes resource.
     retain: str = ""
     #: For Terraform: the provider's arguments that select the broker, the field within which a name is unique, the

@@ -71,6 +71,8 @@ def _effect(change: Change) -> str:
             return phrase("change-refused", actor=actor, subject=subject, cause=cause)
         case ChangeEffect.UNSUPPORTED:
             return phrase("change-unsupported", actor=change.edits[0].actor or kind.actor, subject=subject, cause=cause)
+        case ChangeEffect.TRIMMED if not kind.is_store:
+            return phrase("change-trimmed-by-policy", subject=subject, cause=cause)
         case ChangeEffect.TRIMMED:
             return phrase("change-trimmed", subject=subject, cause=cause)
         case ChangeEffect.CASCADED if change.dependants:

@@ -7,9 +7,10 @@ MEMBER = {"strimzi.io/cluster": "main"}
 CLAIM, EPHEMERAL = {"type": "persistent-claim", "size": "10Gi"}, {"type": "ephemeral"}
 
 
-def kafka(storage=CLAIM, replicas=3, zookeeper=CLAIM, **spec):
+def kafka(storage=CLAIM, replicas=3, zookeeper=CLAIM, config=None, **spec):
     listeners = [{"name": "plain", "port": 9092, "type": "internal", "tls": False}]
     spec["kafka"] = {"replicas": replicas, "storage": {**storage}, "listeners": listeners}
+    spec["kafka"] |= {"config": config} if config else {}
     spec["zookeeper"] = {"replicas": 3, "storage": zookeeper}
     return resource(STRIMZI, "Kafka", "main", {**spec, "entityOperator": {"topicOperator": {}}})
 

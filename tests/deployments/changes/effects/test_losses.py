@@ -165,6 +165,7 @@ def test_a_loss_is_an_error_until_the_help_is_followed(before, after, code):
 
 SAFE = {
     "longer retention": (configured(retention_ms=600000), configured(retention_ms=-1)),
+    "a second resource for one topic": (topic() + topic("twin"), topic()),
     "further partitions": (topic(), topic(partitions=12)),
     "retention of a compacted topic": tuple(configured(cleanup_policy="compact", retention_ms=ms) for ms in (900, 9)),
     "one cleanup policy fewer": (configured(cleanup_policy="compact,delete"), configured(cleanup_policy="delete")),

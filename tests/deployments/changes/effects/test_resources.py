@@ -22,6 +22,7 @@ from tests.deployments.changes.effects.custom_resources import (
 from tests.deployments.changes.effects.revisions import WORKSPACE, compared, nats_server, resource, stream
 
 pytestmark = pytest.mark.slow
+ONE_DAY = kafka(config={"log.retention.hours": 24})
 
 
 def pool(*sizes, replicas=3, roles=("broker", "controller")):
@@ -73,6 +74,10 @@ CASES = {
     "same replicas in an unknown cluster": (kafka() + topic(), topic(), "removed"),
     "replicas that never fitted": (kafka() + topic(replicas=5), kafka() + topic(replicas=3), ""),
     "retention": (topic(config={"retention.ms": -1}), topic(config={"retention.ms": 9}), "trimmed"),
+    "retention below the cluster's": (ONE_DAY + topic(), ONE_DAY + topic(config={"retention.ms": 9}), "trimmed"),
+    "retention above the cluster's": (ONE_DAY + topic(), ONE_DAY + topic(config={"retention.ms": 90_000_000}), ""),
+    "first retention of a cluster": (kafka() + topic(), ONE_DAY + topic(), "trimmed"),
+    "retention in another unit": (ONE_DAY + topic(), kafka(config={"log.retention.minutes": 1440}) + topic(), ""),
     "topic address": (topic(), RENAMED, "pruned"),
     "topic address and file": (topic(), {"new.yaml": RENAMED}, "pruned"),
     "unmanaged topic address": (topic(annotations={"strimzi.io/managed": "false"}), RENAMED, ""),

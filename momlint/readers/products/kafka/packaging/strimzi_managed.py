@@ -6,7 +6,7 @@ The facts follow ``BatchingTopicController``, ``KafkaPool`` and ``StorageDiff`` 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from momlint.model.network.broker import Broker
@@ -25,7 +25,17 @@ from momlint.readers.products.managed import (
 from momlint.source.values import Table, table_at, text_at, walk
 
 _STORAGE_TYPES: Final = ("ephemeral", "persistent-claim", "jbod")
-_RETENTION: Final = {"retention.ms": "604800000", "retention.bytes": "-1"}
+_RETENTION: Final = {
+    "retention.ms": ManagedField("604800000", "604800000"),
+    "retention.bytes": ManagedField("-1", "-1"),
+}
+#: The settings of the brokers in their order of precedence, each with the key of a topic, and its unit in that key.
+_BROKER_RETENTION: Final = {
+    "log.retention.ms": ("retention.ms", 1),
+    "log.retention.minutes": ("retention.ms", 60_000),
+    "log.retention.hours": ("retention.ms", 3_600_000),
+    "log.retention.bytes": ("retention.bytes", 1),
+}
 
 
 class _KafkaFacts(NamedTuple):
@@ -34,7 +44,7 @@ class _KafkaFacts(NamedTuple):
     data: BrokerData = BrokerData()
     brokers: int | None = None
     has_cruise_control: bool | None = None
-    sets_retention: bool = False
+    retention: Mapping[str, ManagedField] = _RETENTION
 
 
 def describe(resources: Sequence[CustomResource], _brokers: Sequence[Broker]) -> Iterator[ManagedResource]:
@@ -87,12 +97,26 @@ def _facts(kafka: CustomResource, pools: Sequence[CustomResource]) -> _KafkaFact
         data,
         brokers,
         has_cruise_control=table_at(kafka.body, "spec").get("cruiseControl") is not None,
-        sets_retention=any(key.startswith("log.retention.") for key in table_at(kafka.body, "spec", "kafka", "config")),
+        retention=_retention(kafka),
     )
+
+
+def _retention(kafka: CustomResource) -> dict[str, ManagedField]:
+    """Return the retention of the topics that state none, by the keys of a topic."""
+    config, retention = table_at(kafka.body, "spec", "kafka", "config"), dict(_RETENTION)
+    for setting, (key, unit) in reversed(_BROKER_RETENTION.items()):
+        stated = field_of(config.get(setting), normalise=as_integer)
+        if stated.written and stated.value is not None:
+            amount = str(max(int(stated.value) * unit, -1))
+            retention[key] = ManagedField(amount, amount, stated.at)
+        elif stated.written:
+            retention[key] = stated
+    return retention
 
 
 def _cluster(kafka: CustomResource, pools: Sequence[CustomResource], data: BrokerData) -> ManagedResource:
     fields = _storage(table_at(kafka.body, "spec", "zookeeper", "storage"), "zookeeper.storage")
+    fields |= {f"log.{key}": value for key, value in _retention(kafka).items()}
     traits = {"broker"}
     if _uses_pools(kafka):
         fields["node pools"] = _names(pools, kafka)
@@ -160,10 +184,9 @@ def _topic(topic: CustomResource, cluster: _KafkaFacts) -> ManagedResource:
         "partitions": spec_field(topic, "partitions", None, as_integer),
         "replicas": replicas._replace(value=None) if cluster.has_cruise_control is None else replicas,
     }
-    for key, default in _RETENTION.items():
+    for key, default in cluster.retention.items():
         value = table_at(spec, "config").get(key)
-        if value or not cluster.sets_retention:
-            fields[f"config.{key}"] = field_of(value, default, as_integer)
+        fields[f"config.{key}"] = field_of(value, normalise=as_integer) if value else default._replace(at=None)
     lacks_brokers = cluster.brokers is not None and int(replicas.value or 1) > cluster.brokers
     has_valid_name = name.value is None or re.fullmatch(r"[a-zA-Z0-9._-]{1,249}", name.value) is not None
     return ManagedResource(
