@@ -32,14 +32,16 @@ def compared(run):
 
 
 @pytest.mark.parametrize("product", ["mosquitto", "nats", "rabbitmq", "kafka"])
-def test_an_ordinary_change_passes_without_a_note(run, product):
+def test_an_ordinary_change_fails_only_if_it_deletes_messages(run, product):
     first, *later = named_designs(product)
     render(run, first)
     for design in later:
         commit()
-        assert render(run, design, "--allow-loss").code == 0
+        rendered = render(run, design, "--allow-loss")
+        assert rendered.code == 0
+        expected = 1 if "Kafka deletes the older records" in rendered.out else 0
         code, findings = compared(run)
-        assert (code, UNSETTLED & {rule for rule, _ in findings}) == (0, set()), (design, findings)
+        assert (code, UNSETTLED & {rule for rule, _ in findings}) == (expected, set()), (design, findings)
 
 
 def test_an_edit_by_hand_is_still_not_compared(run):

@@ -8,6 +8,7 @@ its finding, unless the comparison of the design has one.
 from __future__ import annotations
 
 import os
+from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import replace
 from typing import Final
@@ -61,18 +62,27 @@ def settled(changes: Iterable[Change], rendered: Collection[str]) -> Iterator[Ch
 
 
 def without_repeats(changes: Iterable[Change], of_designs: Iterable[Change], units: Iterable[Unit]) -> list[Change]:
-    """Omit the lower limits in the written folders of the designs that have one themselves."""
-    designs = {change.new.deployed_by for change in of_designs if change.new and change.effect is ChangeEffect.TRIMMED}
-    folders = []
+    """Omit each lower limit in a written folder that the comparison of its design has found too."""
+    folders: dict[str, list[str]] = defaultdict(list)
     for unit in units:
         if isinstance(unit, Deployment) and unit.written_folder and unit.described_by:
-            folders += [unit.written_folder] if unit.described_by.file in designs else []
-    kept = []
-    for change in changes:
-        is_written = any(is_within(change.old.deployed_by, folder) for folder in folders)
-        if not (is_written and change.effect is ChangeEffect.TRIMMED):
-            kept.append(change)
-    return kept
+            folders[unit.described_by.file].append(unit.written_folder)
+    stores: dict[str, set[str | None]] = defaultdict(set)
+    for change in of_designs:
+        if change.new and change.effect is ChangeEffect.TRIMMED:
+            for folder in folders[change.new.deployed_by]:
+                stores[folder].add(_topic_of(change))
+
+    def is_repeat(change: Change) -> bool:
+        source, topic = change.old.deployed_by, _topic_of(change)
+        return any(topic in topics and is_within(source, folder) for folder, topics in stores.items())
+
+    return [change for change in changes if not (change.effect is ChangeEffect.TRIMMED and is_repeat(change))]
+
+
+def _topic_of(change: Change) -> str | None:
+    """Return the name of a Kafka topic. For any other store, a design and a folder may name different objects."""
+    return change.old.name if change.old.kind == "store.topic" else None
 
 
 def _list_in(folder: str, workspace: Workspace) -> FileList | None:
