@@ -234,8 +234,9 @@ def test_a_line_that_the_job_refuses_is_an_error(run, line):
     assert (job.returncode, job.stdout.splitlines()[:-1]) == (1, [line])
 
 
-@pytest.mark.parametrize(("max_age", "findings"), [("21d", []), ("2d", [("topology.yaml", "MOM847", "error")])])
+@pytest.mark.parametrize(("max_age", "findings"), [("21d", []), ("2d", [("topology.yaml", "MOM847", "error")] * 2)])
 def test_a_comparison_knows_what_the_job_applies(run, max_age, findings):
+    """A shorter retention applies to the topic and to its mirror."""
     written(run, backlog("3d"))
     commit(Path.cwd())
     written(run, backlog(max_age, f"stock: {{{TO_WEST}, arrives_as: east.stock, max_outage: 1h}}"), "--allow-loss")
