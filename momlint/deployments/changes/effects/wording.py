@@ -58,7 +58,7 @@ def _effect(change: Change) -> str:
     subject = phrase("change-subject", noun=kind.noun, name=change.old.shown_name)
     if change.effect is ChangeEffect.UNCHECKED:
         return _unchecked(change, subject)
-    if change.effect.is_loss:
+    if change.effect.is_loss or change.effect is ChangeEffect.TRIMMED:
         return _loss(change, subject)
     cause = _cause(change)
     match change.effect:
@@ -71,10 +71,6 @@ def _effect(change: Change) -> str:
             return phrase("change-refused", actor=actor, subject=subject, cause=cause)
         case ChangeEffect.UNSUPPORTED:
             return phrase("change-unsupported", actor=change.edits[0].actor or kind.actor, subject=subject, cause=cause)
-        case ChangeEffect.TRIMMED if not kind.is_store:
-            return phrase("change-trimmed-by-policy", subject=subject, cause=cause)
-        case ChangeEffect.TRIMMED:
-            return phrase("change-trimmed", subject=subject, cause=cause)
         case ChangeEffect.CASCADED if change.dependants:
             return phrase("change-cascaded", subject=subject, dependants=_listed(change.dependants), cause=cause)
         case ChangeEffect.CASCADED:
@@ -99,6 +95,10 @@ def _loss(change: Change, subject: str) -> str:
             return phrase("change-abandons-data", subject=subject, cause=_cause(change))
         case ChangeEffect.REPLACED:
             return phrase("change-replaced", subject=subject, cause=_cause(change))
+        case ChangeEffect.TRIMMED if kind.is_store:
+            return phrase("change-trimmed", subject=subject, cause=_cause(change))
+        case ChangeEffect.TRIMMED:
+            return phrase("change-trimmed-by-policy", subject=subject, cause=_cause(change))
         case ChangeEffect.PRUNED:
             return phrase("change-pruned", subject=subject, address=change.old.address)
     if kind.is_broker:
