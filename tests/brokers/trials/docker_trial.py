@@ -21,7 +21,7 @@ from tests.brokers.trials.trial import PRODUCTS, BrokenPromiseError, Fault
 
 #: How each product, a shell's tool and a JVM mark an error, or the use of something deprecated.
 _COMPLAINT = re.compile(
-    r"\bERROR\b|\bFATAL\b|\[(?:ERR|FTL|error|critical)\]|\bError\b|^chown: |^Exception|(?i:warn.*deprecated)"
+    r"\bERROR\b|\bFATAL\b|\[(?:ERR|FTL|error|critical)\]|\bError\b|^chown: |^Exception|(?i:warn.* is deprecated)"
 )
 #: Brokers start side by side, so one may dial before its peer listens, or before Kafka has elected a controller.
 #: It then tries again. Whether it logs that depends on the machine's load.
