@@ -79,8 +79,9 @@ class DeploymentChanges:
     ) -> FileResult:
         """Report those effects, and the effects of the edited `designs`, which has both revisions of each file."""
         result = FileResult()
-        for problem in self._effects.problems(designs) if self._effects else ():
-            add_problem(result, problem, self._first_path, self._options)
+        if self._effects is not None:
+            for problem in self._effects.problems(designs):
+                add_problem(result, problem, self._first_path, self._options)
         return result
 
     def find_breaks(self, base: BaseCopy | None, results: Sequence[FileResult]) -> list[FileResult]:
