@@ -135,11 +135,12 @@ class _Candidates:
         """Yield each port of a broker that other machines can reach."""
         service = self._services.get(broker.id)
         is_contained = service is not None and broker.has_own_network
+        outer_ports = service.published if service else {}
         for listener in broker.listeners:
             if listener.loopback is not None:
                 continue
             yield listener.port, _Door(broker, peers, listener, is_contained)
-            for outer, inner in service.published.items() if service else ():
+            for outer, inner in outer_ports.items():
                 if inner == listener.port:
                     yield outer, _Door(broker, peers, listener, is_inner=False)
 

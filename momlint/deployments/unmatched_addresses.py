@@ -19,6 +19,7 @@ from momlint.analysers.interface import FleetServices
 from momlint.base.phrasing import listed, phrase
 from momlint.deployments.address_candidates import AddressGuess, guesses_of
 from momlint.findings import Finding, Problem, Severity
+from momlint.findings.meaning import FindingRole
 from momlint.findings.verdict import Property
 from momlint.lint.passes import analyse_input
 from momlint.lint.results import FileResult, add_problem
@@ -81,16 +82,23 @@ class _Trials:
         self._known = {*map(_identity, result.findings)}
 
     def new_fault(self, guesses: Sequence[AddressGuess]) -> Finding | None:
-        """Return a loop or a forbidden delivery that only the guesses cause, if there is one."""
+        """Return a loop or a forbidden delivery that only the guesses cause, or the reason why that is undecided."""
         assert self._opened.assuming is not None
         assumed = AssumedPeers({key: resolution for guess in guesses for key, resolution in guess.peers.items()})
         for finding in analyse_input(self._opened.assuming(assumed), self._options, FleetServices()).findings:
-            affected = finding.meaning.refutes | finding.meaning.doubts
-            # A link that is missing or cannot connect puts every property in doubt.
-            is_risk = not _AT_RISK.isdisjoint(affected) and Property.LINKS not in affected
-            if finding.severity is not Severity.NOTE and is_risk and _identity(finding) not in self._known:
+            if _is_risk(finding) and _identity(finding) not in self._known:
                 return finding
         return None
+
+
+def _is_risk(finding: Finding) -> bool:
+    if finding.meaning.role in (FindingRole.UNDECIDED, FindingRole.BUG):
+        return True
+    affected = finding.meaning.refutes | finding.meaning.doubts
+    # A link that is missing or cannot connect puts every property in doubt.
+    return (
+        finding.severity is not Severity.NOTE and not _AT_RISK.isdisjoint(affected) and Property.LINKS not in affected
+    )
 
 
 def _identity(finding: Finding) -> Hashable:

@@ -16,7 +16,7 @@ from momlint.base.labels import prefixed_by_project
 from momlint.base.phrasing import listed, phrase
 from momlint.findings import Problem, Severity
 from momlint.model.network.addresses import Address
-from momlint.model.network.applications import link_sessions
+from momlint.model.network.applications import as_client, link_sessions
 from momlint.model.network.broker import Broker
 from momlint.model.network.network import Network
 from momlint.model.network.peers import Peers
@@ -64,13 +64,15 @@ def find(network: Network) -> Iterator[Problem]:
 
 
 def _uncertain_sessions(peers: Peers, mirror: Broker) -> Iterator[Problem]:
-    """Yield a gap for each bootstrap server of a mirror whose cluster is uncertain."""
+    """Yield a problem for each bootstrap server of a mirror whose cluster is uncertain, or whose port is dead."""
     connections = (connection for own in link_sessions(mirror) for connection in own.session.connections)
     for address in dict.fromkeys(connection.address for connection in connections):
         if address is None:
             continue
         resolution = peers.resolution(mirror, address)
-        if resolution.kind == "ambiguous":
+        if peers.resolution(as_client(mirror), address).is_dead_port:
+            yield _dead_port(mirror, address)
+        elif resolution.kind == "ambiguous":
             yield from _unresolved(peers, mirror, address)
         elif resolution.kind == "similar":
             name = resolution.targets[0].rpartition("#")[2]

@@ -274,6 +274,37 @@ def test_a_loopback_port_that_no_broker_opens_gets_a_warning_until_hosts_settles
     assert serious(check()) == []
 
 
+def local_servers():
+    def server(number):
+        routes = "routes: [nats://127.0.0.1:6232]"
+        return f"port: 422{number}\ncluster {{\n  name: main\n  listen: 127.0.0.1:622{number}\n  {routes}\n}}\n"
+
+    return {"n1.conf": server(1), "n2.conf": server(2)}
+
+
+def local_mirror():
+    server = """process.roles=broker,controller
+node.id=1
+controller.quorum.voters=1@localhost:9093
+listeners=PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093
+controller.listener.names=CONTROLLER
+offsets.topic.replication.factor=1
+log.dirs=/var/lib/kafka
+"""
+    mirror = mirrors("localhost")["up.properties"].replace("localhost:9092", "localhost:9192")
+    return {"server.properties": server, "mm2.properties": mirror.replace("south:9092", "localhost:9092")}
+
+
+@pytest.mark.parametrize("files", [local_servers(), local_mirror()], ids=["nats", "mirrormaker"])
+def test_other_products_get_the_warning_about_a_loopback_port_too(files):
+    write(files)
+    report = check()
+    assert {*serious(report)} == {"MOM808 warning"}
+    assert "external broker" not in verdict(report)
+    describe(brokers=advised(next(finding for finding in report.findings if finding.code == "MOM808"))[0])
+    assert serious(check()) == []
+
+
 @pytest.mark.parametrize(
     "files",
     [local_brokers(port=1884), local_brokers(bind="0.0.0.0"), {"north.conf": local_brokers()["north.conf"]}],

@@ -96,7 +96,8 @@ def session_peers(
     """Yield the servers and ports that the sessions of a mirror reach, by the rules for links."""
     source = replace(mirror, broker=replace(mirror.broker, addresses=mirror.broker.clusters, clusters=()))
     for (_, host, port), resolution in index.peers(source).items():
-        if resolution.kind in ("found", "closed") and _is_near(mirror, servers[resolution.targets[0]], host):
+        is_reached = resolution.kind in ("found", "closed") and _is_near(mirror, servers[resolution.targets[0]], host)
+        if is_reached or resolution.is_dead_port:
             yield (client_id_of(mirror.broker.id), host, port), resolution
 
 

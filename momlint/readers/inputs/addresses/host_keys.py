@@ -11,7 +11,7 @@ Tag           Finds a broker by
 ``listener``  the host of one of its nodes
 ``cluster``   the server name of a node that it shares with other files
 ``port``      a port that it opens on the machine
-``any-port``  nothing but having listeners on the machine that its files do not show
+``any-port``  nothing but running on the machine with listeners that its files do not state
 ``loopback``  nothing but having a listener that binds the machine's loopback address
 ``slot``      the project that runs it
 ``stack``     its network stack and a port, for a sidecar that dials ``localhost``
@@ -57,7 +57,7 @@ def keys_of(endpoint: BrokerEndpoint) -> Iterator[Hashable]:
         yield from (("cluster", server_name(host)) for node in endpoint.broker.nodes for host in node.hosts)
     if endpoint.stack == "host":
         yield from (("port", port) for port in endpoint.ports)
-        if not endpoint.broker.ports_known:
+        if not endpoint.broker.ports_known and all(listener.bind is None for listener in endpoint.broker.listeners):
             yield "any-port"
         if any(listener.is_on_loopback for listener in endpoint.broker.listeners):
             yield "loopback"

@@ -61,7 +61,7 @@ class Facts(NamedTuple):
         kept: list[tuple[PeerKey, Resolution]] = []
         for (caller, host, port), resolution in peers:
             is_declared = (host, port) in self.hosts or (host, None) in self.hosts
-            is_faulty = resolution.kind == "closed" or misses_name(resolution)
+            is_faulty = resolution.kind == "closed" or resolution.is_dead_port or misses_name(resolution)
             if is_declared and is_uncertain((caller, host, port), resolution):
                 ids = self.hosts.get((host, port)) or self.hosts.get((host, None), ())
                 if servers := tuple(id_ for id_ in ids if id_ in resolution.targets)[:1]:
