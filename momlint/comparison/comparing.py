@@ -197,6 +197,11 @@ class BaseComparison:
             results.append(guarded(move, self.arguments.paths[0], options))
             unproved = guarded(partial(proofs.check, checked), self.arguments.paths[0], options)
             own.findings += _unaccepted(unproved.findings, versions, options)
+            widened = guarded(
+                partial(self._find_wider_faults, checked, proofs, versions, options), self.arguments.paths[0], options
+            )
+            own.findings += widened.findings
+            results.append(replace(widened, findings=[], sources={}))
             search = partial(self._find_changed_lines, checked, own, proofs, texts, options)
             results += replace(unproved, findings=[]), guarded(search, self.arguments.paths[0], options)
             for _, result in checked:
@@ -242,6 +247,15 @@ class BaseComparison:
             result.sources |= rows.sources
             reduced.update(rows.sources)
         return options, reduced
+
+    def _find_wider_faults(
+        self, checked: Sequence[CheckedUnit], proofs: LostProofs, versions: FileVersions, options: Options
+    ) -> FileResult:
+        """Return the findings about suppressed faults that have grown, unless the change accepts them."""
+        widened = proofs.check_suppressions(checked, self._changes.old_units, versions)
+        widened.findings = _unaccepted(widened.findings, versions, options)
+        self._changes.apply_new_ignores(widened)
+        return widened
 
     def _accept_lost_routes(self, result: FileResult, versions: FileVersions, options: Options) -> None:
         """Remove the lost routes that a new comment or ``ignore`` entry accepts, also at their changed lines."""

@@ -101,6 +101,11 @@ class Renames:
     def _with_new_names(self, arcs: Iterable[_Arc]) -> Iterator[_Arc]:
         return (arc._replace(neighbour=self._names.get(arc.neighbour, arc.neighbour)) for arc in arcs)
 
+    @property
+    def names(self) -> Mapping[str, str]:
+        """Return the new name of each renamed broker."""
+        return self._names
+
     def in_text(self, text: str) -> str:
         """Return a topic, a formula or a name with the new names of the brokers."""
         if text in self._names:

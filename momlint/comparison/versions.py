@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import cache
 
@@ -62,17 +62,29 @@ class FileVersions:
                 RENAMED_RULES.get(code, code) == finding.rule or covers(code, finding.code) for code in comment.codes
             )
             is_placed = finding.span.start.line in (comment.line, comment.target)
-            if is_named and is_placed and _wording(comment, text) not in self._old_comments(finding, comment):
+            if (
+                is_named
+                and is_placed
+                and _wording(comment, text) not in self._old_comments(finding.file, comment, finding.related)
+            ):
                 return True
         return False
 
-    def _old_comments(self, finding: Finding, comment: Suppression) -> Iterator[str]:
+    def is_new_comment(self, file: str, line: int) -> bool:
+        """Return whether the base lacks the comment on a line, at that place."""
+        text = self.text_of(file)
+        if text is None:
+            return False
+        comments = (comment for comment in suppressions_of(text, _COMMENT_SIGNS) if comment.line == line)
+        return all(_wording(comment, text) not in self._old_comments(file, comment) for comment in comments)
+
+    def _old_comments(self, new_file: str, comment: Suppression, related: Sequence[Related] = ()) -> Iterator[str]:
         """Yield the comments of the base at the place of a new comment, and at the old lines of its finding."""
-        places = [(place.file, {place.span.start.line}) for place in finding.related if is_old(place.file)]
-        for is_equal, old_lines, new_lines in self._blocks(finding.file):
+        places = [(place.file, {place.span.start.line}) for place in related if is_old(place.file)]
+        for is_equal, old_lines, new_lines in self._blocks(new_file):
             if comment.line in new_lines:
                 lines = {old_lines[comment.line - new_lines.start]} if is_equal else {*old_lines}
-                places.append((old_name(finding.file), lines))
+                places.append((old_name(new_file), lines))
         for file, lines in places:
             if (text := self.text_of(file)) is not None:
                 comments = suppressions_of(text, _COMMENT_SIGNS)

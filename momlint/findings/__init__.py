@@ -232,6 +232,8 @@ class Finding:
     meaning: Meaning = field(default=Meaning(), hash=False, compare=False, repr=False)
     #: Whether the finding counts only for the verdict, because it is disabled, ignored or superseded.
     is_hidden: bool = field(default=False, hash=False, compare=False, repr=False)
+    #: Identifies the ``ignore`` entries of a topology file that hide it.
+    ignored_by: tuple[str, ...] = field(default=(), hash=False, compare=False, repr=False)
     #: The requirements that the finding refutes or doubts. None means that its doubts apply to all of them, and that
     #: its duplicate reaches no required subscriber. The listed ``subscriptions`` have no entries here.
     concerns: frozenset[RequirementId] | None = field(default=None, hash=False, compare=False, repr=False)

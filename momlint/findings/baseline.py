@@ -57,6 +57,7 @@ class Baseline:
     known: Mapping[Key, int] = field(default_factory=dict)
     exact_examples: bool = False
     faults: Mapping[Key, ShownFaults] = field(default_factory=dict)
+    version: int = VERSION
 
     def key(self, file: str, finding: Draft | Finding) -> Key:
         """Return the key of a draft or finding located in `file`. A finding's anchor overrides `file`."""
@@ -84,6 +85,15 @@ class Baseline:
             if self.known.get(key) and self.new_fault(key, finding) is None:
                 return True
         return self.key_with_more_faults(file, finding) is not None
+
+    def with_consequences(self, known: Sequence[Finding]) -> Sequence[Finding]:
+        """Return the `known` findings of which the baseline would list the consequences too.
+
+        Only some releases with format 1 had them. Such a baseline must show that by listing a lost requirement.
+        """
+        if self.version == VERSION:
+            return known
+        return [cause for cause in known if (self.key(cause.file, cause)[0], "MOM803") in self._with_faults]
 
     def new_fault(self, key: Key, finding: Draft | Finding) -> str | None:
         """Describe the first fault of a finding that the entry with `key` lacks, or return None."""
@@ -157,7 +167,8 @@ def _examples(finding: Draft | Finding, shown: ShownFaults, accepted: ShownFault
     if shown.routes and accepted.routes:
         # A broker between the ends is no example. Another one on the same routes is a new fault.
         witness = finding.witness or Witness()
-        ends = {witness.source, witness.destination}
+        # The line of a loop's last hop depends on the order of the links.
+        ends = {witness.source, witness.destination} if witness.source or witness.destination else {*witness.walk}
         examples.update(key for key, value in finding.data.items() if value in ends)
     return examples
 
@@ -221,7 +232,8 @@ def read(path: str, access: Access | None = None, where: str = "--baseline") -> 
             ) from error
         known[key] += count
         _add_faults(faults, key, shown)
-    return Baseline(os.path.dirname(path) or os.curdir, known, document.get("exact_examples") is True, faults)
+    folder = os.path.dirname(path) or os.curdir
+    return Baseline(folder, known, document.get("exact_examples") is True, faults, document["version"])
 
 
 def _read_entry(entry: object, *, is_detailed: bool) -> tuple[Key, int, ShownFaults | None]:

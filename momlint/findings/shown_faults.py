@@ -45,7 +45,8 @@ from momlint.findings.routes import (
 
 #: An entry omits ``only`` if that would take this many names, and this many times as many as its routes need.
 _MAX_NAMES, _MAX_GROWTH = 5000, 8
-#: The publishers of routes for which the check names none.
+_ROUTE_KEYS = frozenset({"topic", "from", "to", "only", "scenario"})
+#: The publishers of routes for which the check names none. They match any others.
 _ANYONE = frozenset({""})
 
 
@@ -168,7 +169,10 @@ class ShownFaults(NamedTuple):
         if self.as_count is not None and accepted.unlisted and not accepted.routes:
             return self.as_count.first_beyond(accepted)
         for (topic, subscriber), publishers in self.routes.items():
-            if new := publishers - accepted.routes.get((topic, subscriber), frozenset()):
+            recorded = accepted.routes.get((topic, subscriber), frozenset())
+            if not (recorded or subscriber) and publishers == _ANYONE and topic in accepted.topics:
+                continue  # The entry has the whole topic, without any route.
+            if (new := publishers - recorded) and not (recorded and (new == _ANYONE or recorded >= _ANYONE)):
                 return _described(topic, min(new), subscriber)
         if new_topics := self.topics - accepted.topics:
             return f"`{min(new_topics)}`"
@@ -218,7 +222,10 @@ class ShownFaults(NamedTuple):
         items: list[dict[str, Any]] = []
         for (topic, scenario, publishers, subsets), subscribers in _grouped(self.details or {}).items():
             item: dict[str, Any] = {"topic": topic} if topic else {}
-            item |= {"from": sorted(publishers), "to": subscribers}
+            if publishers != _ANYONE:
+                item["from"] = sorted(publishers)
+            if subscribers != [""]:
+                item["to"] = subscribers
             if subsets:
                 item["only"] = [*map(_subset_json, subsets)]
             items.append(item | {"scenario": scenario} if scenario else item)
@@ -253,6 +260,9 @@ def _split(publishers: frozenset[str], details: Sequence[Detail]) -> list[tuple[
         subsets_of[detail.publishers].append(detail.subset)
     groups: list[tuple[frozenset[str], tuple[Any, ...]]] = [(publishers, ())]
     for members, subsets in subsets_of.items():
+        if members >= _ANYONE or publishers == _ANYONE:
+            groups = [(group, (*earlier, *subsets)) for group, earlier in groups]
+            continue
         inside = [(group & members, (*earlier, *subsets)) for group, earlier in groups]
         outside = [(group - members, earlier) for group, earlier in groups]
         groups = [(group, earlier) for group, earlier in (*inside, *outside) if group]
@@ -319,10 +329,12 @@ def from_json(items: object, *, is_detailed: bool) -> ShownFaults:
                 topics.add(topic)
             case {"filters": _}:
                 links.add(_blocking_link(item))
-            case {"from": list(sources), "to": list(targets), **rest} if rest.keys() <= {"topic", "only", "scenario"}:
+            case dict() if item and item.keys() <= _ROUTE_KEYS and (is_detailed or {"from", "to"} <= item.keys()):
+                sources, targets = item.get("from", [""]), item.get("to", [""])
                 topic, scenario, only = item.get("topic", ""), item.get("scenario", ""), item.get("only", [])
-                names = topic, scenario, *sources, *targets
-                if not (all(isinstance(name, str) for name in names) and isinstance(only, list)):
+                if not all(isinstance(value, list) for value in (sources, targets, only)):
+                    raise ValueError(item)
+                if not all(isinstance(name, str) for name in (topic, scenario, *sources, *targets)):
                     raise ValueError(item)
                 topics.add(topic)
                 publishers = frozenset(sources)
@@ -399,8 +411,11 @@ def of_routes(parts: Sequence[RoutePart]) -> ShownFaults:
 
     details: dict[tuple[str, str], list[Detail]] = defaultdict(list)
     detailed_routes: dict[tuple[str, str], frozenset[str]] = {}
+    further_topics = set()
     for part in parts:
-        if isinstance(part, DetailedRoutes):
+        if isinstance(part, DetailedRoutes) and not (part.subscriber or part.routes.publishers or part.subset):
+            further_topics.add(masked(part.topic))
+        elif isinstance(part, DetailedRoutes):
             key = masked(part.topic), masked(part.subscriber)
             details[key].append(Detail(names_of(part.routes) or _ANYONE, part.subset, masked(part.scenario)))
     for key, given in details.items():
@@ -419,7 +434,7 @@ def of_routes(parts: Sequence[RoutePart]) -> ShownFaults:
         if rest := publishers - detailed_routes[key] if key in detailed_routes else publishers:
             details[key].append(Detail(rest))
             _add_routes(detailed_routes, key[0], rest, [subscriber])
-    detailed_topics = topics.union(topic for topic, _ in details)
+    detailed_topics = topics.union(further_topics, (topic for topic, _ in details))
     detailed = ShownFaults(frozenset(detailed_topics - {""}), detailed_routes, details=dict(details))
     return ShownFaults(frozenset((topics | hop_filters) - {""}), routes, detailed=detailed)
 

@@ -5,19 +5,20 @@ broker files alone, and an error at a subscriber that an entry of ``topics`` lis
 
 A guess and input that could not be analysed are no errors. They leave the requirement *open*, which gives exit code 3.
 
-The user accepts any of these findings by hiding it, or by giving it a severity. The verdict stays as it is.
+The user accepts any of these findings by hiding it, or by giving it a severity. The verdict stays as it is. That
+accepts no other requirement.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from momlint.findings import Finding, Severity
+from momlint.findings import Affected, Finding, Severity
 from momlint.findings.folded import abridged
 from momlint.findings.meaning import FindingRole
-from momlint.findings.verdict import STATED, State, Verdict
+from momlint.findings.verdict import STATED, RequirementState, State, Verdict
 from momlint.lint.options import Options
 from momlint.lint.results import FileResult
 from momlint.lint.selection import configured_severity, selectors_of
@@ -127,9 +128,26 @@ def _is_open(result: FileResult, verdict: Verdict, is_accepted: Callable[[Findin
     if not all(map(is_accepted, obstacles)):
         return True
     # Some checks leave a requirement unchecked without a finding. So does a rule that ``--select`` omits.
-    has_error = any(finding.severity is Severity.ERROR for finding in result.findings)
-    has_accepted_fault = any(finding.meaning.affects_verdict and is_accepted(finding) for finding in result.findings)
-    return not (breaking or obstacles or has_error or has_accepted_fault or options.select)
+    errors = [finding for finding in result.findings if finding.severity is Severity.ERROR]
+    if options.select or not all(map(is_accepted, (*errors, *breaking))):
+        return False
+    accepted = [finding for finding in result.findings if finding.meaning.affects_verdict and is_accepted(finding)]
+    reasons = [*breaking, *obstacles, *errors, *accepted]
+    unchecked = [entry for entry in abridged(verdict.requirements) if entry.state is State.UNCHECKED]
+    return not (reasons and _may_explain_all(reasons, unchecked, verdict))
+
+
+def _may_explain_all(findings: Iterable[Finding], unchecked: Sequence[RequirementState], verdict: Verdict) -> bool:
+    """Return whether each `unchecked` requirement has one of some findings. One that names no entry may concern any."""
+    keys = {entry.topic for entry in abridged(verdict.requirements)} if unchecked else set()
+    named: set[object] = set()
+    for finding in findings:
+        own = {key for _, _, key in finding.concerns or ()}.union((finding.affected or Affected()).topics)
+        own |= keys.intersection([finding.data.get("topic")])
+        if not own:
+            return True
+        named |= {*own, (finding.file, finding.span.start.line)}
+    return all(entry.findings or entry.topic in named or (entry.file, entry.line) in named for entry in unchecked)
 
 
 def _gap_findings(result: FileResult) -> Iterator[Finding]:

@@ -101,7 +101,10 @@ def merge(results: Iterable[FileResult], options: Options) -> Report:
         apply_baseline(report, kept, options.baseline, names, unsearched)
     else:
         report.findings += kept
-    report.findings = without_hidden_causes(report.findings, options.select)
+    # A baseline records the consequences of a fault too, so one that it lacks is new.
+    report.findings = without_hidden_causes(
+        report.findings, options.select, options.baseline.with_consequences(report.known)
+    )
     accepted = _accepted(checked, report.findings)
     exemptions = (finding for finding in accepted if finding.meaning.accepted_as == ACCEPTED_EXEMPTIONS)
     report.proof.accepted = tuple(sorted({mask(finding.message) for finding in exemptions}))

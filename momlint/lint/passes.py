@@ -79,11 +79,13 @@ def relate_to_requirements(result: FileResult, opened: Opened, options: Options,
         if topology is None or part.is_only_delivery or not part.findings:
             continue
         from momlint.lint.concerns import with_concerns
+        from momlint.lint.entry_routes import with_entry_routes, with_unchecked_entries
 
         selection = FindingFilter(options, result.suppressions)
         if topology.clusters:
             part.findings = without_superseded(part.findings, options.yields_to, selection.hides)
         part.findings = with_concerns(part.findings, part.requirements, loaded, selection)
+        part.findings = with_unchecked_entries(with_entry_routes(part.findings, topology), part.requirements)
     return result
 
 

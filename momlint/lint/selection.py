@@ -93,7 +93,7 @@ def apply_suppressions(findings: set[Finding], selection: FindingFilter, unsearc
         if is_kept(finding, selection):
             kept.append(finding)
         else:
-            used.update(_comments_on(finding, selection))
+            used.update(comments_on(finding, selection))
     for file, file_comments in selection.suppressions.items():
         if file in unsearched:
             continue
@@ -107,10 +107,11 @@ def apply_suppressions(findings: set[Finding], selection: FindingFilter, unsearc
 
 def is_kept(finding: Finding, selection: FindingFilter) -> bool:
     """Return whether neither a comment nor the settings remove a finding, under its present or its former code."""
-    return not _comments_on(finding, selection) and not _is_ignored_by_settings(finding, selection.options)
+    return not comments_on(finding, selection) and not _is_ignored_by_settings(finding, selection.options)
 
 
-def _comments_on(finding: Finding, selection: FindingFilter) -> list[tuple[str, Span, str]]:
+def comments_on(finding: Finding, selection: FindingFilter) -> list[tuple[str, Span, str]]:
+    """Return the file, span and prefix of each comment that suppresses a finding."""
     return [
         comment
         for location in ((finding.file, finding.span), finding.stable_location, *finding.entry_comments)
@@ -137,13 +138,16 @@ def _is_ignored_by_settings(finding: Finding, options: Options) -> bool:
     return any(options.ignores_in(finding.stable_location[0], selector) for selector in selectors_of(finding))
 
 
-def without_hidden_causes(findings: Sequence[Finding], select: Sequence[str]) -> list[Finding]:
+def without_hidden_causes(
+    findings: Sequence[Finding], select: Sequence[str], recorded: Sequence[Finding] = ()
+) -> list[Finding]:
     """Remove the findings that follow only from hidden ones, because a hidden finding fails no run.
 
-    A finding stays if `select` names its kind.
+    A finding stays if `select` names its kind, or if its cause is one of the `recorded` findings.
     """
-    reported = {(finding.code, finding.file, finding.span) for finding in findings}
-    reported |= {(finding.code, *finding.stable_location) for finding in findings}
+    causes = *findings, *recorded
+    reported = {(finding.code, finding.file, finding.span) for finding in causes}
+    reported |= {(finding.code, *finding.stable_location) for finding in causes}
     return [
         finding
         for finding in findings
@@ -189,22 +193,21 @@ def apply_ignores(result: FileResult, loaded: LoadedTopology, skipped: Sequence[
     if not entries:
         return
 
-    def is_ignored(finding: Finding, path: str, span: Span) -> bool:
-        if finding.code in {"MOM901", "MOM902"}:
-            return False
+    def matching(finding: Finding, path: str, span: Span) -> Iterator[str]:
         is_own = path == loaded.source.file
         lines = result.sources.get(path, ())[span.start.line - 1 : span.end.line]
         text = "\n".join([finding.message, *quotable(finding.code, finding.phrase), *lines])
-        return any(
-            any(covers(code, selector) for selector in selectors_of(finding))
-            and (file is None or os.path.normpath(path) == file)
-            and (about in text if about is not None else not is_own)
-            for code, file, about in entries
-        )
+        for code, file, about in entries:
+            has_code = any(covers(code, selector) for selector in selectors_of(finding))
+            has_text = about in text if about is not None else not is_own
+            if has_code and has_text and file in (None, os.path.normpath(path)):
+                yield repr((code, file, about))
 
     for index, finding in enumerate(result.findings):
-        if is_ignored(finding, finding.file, finding.span) or (finding.anchor and is_ignored(finding, *finding.anchor)):
-            result.findings[index] = replace(finding, is_hidden=True)
+        locations = dict.fromkeys([(finding.file, finding.span), finding.stable_location])
+        ignored_by = tuple(entry for location in locations for entry in matching(finding, *location))
+        if ignored_by and finding.code not in {"MOM901", "MOM902"}:
+            result.findings[index] = replace(finding, is_hidden=True, ignored_by=ignored_by)
 
 
 def _unused_comment(codes: Sequence[str], span: Span, options: Options) -> Problem:

@@ -6,13 +6,15 @@ since: "0.8.0"
 reported_by:
   - comparison/proofs/check.py
   - comparison/proofs/route_findings.py
+  - comparison/proofs/suppressions.py
 verdict:
   fault: lost proof
   unaffected: The verdict already has the state of each requirement.
 why: >-
   A requirement or a property held in the base, is still stated, and no longer holds. The warnings and gaps that withhold
   the proof then become errors, and keep their own codes. This rule has a finding only if there is no such warning or gap.
-  It also names a required route that the change loses or repeats, where a gap or an old finding would hide that.
+  It also names a required route that the change loses or repeats, where a gap or an old finding would hide that,
+  and a fault that has grown under a suppression of the base.
   Only `check --base` runs this rule.
 remedy: >-
   Restore what the check needs, or remove the requirement. To accept one loss, suppress its finding in the same change.

@@ -46,6 +46,26 @@ def test_every_entry_hides_a_finding_and_no_finding_is_new(case: None, baseline:
     assert len(report.known) == len(codes_with_repeats(momlint.check(".", jobs=1))) > 0
 
 
+@pytest.mark.parametrize("case", ["wildcards"], indirect=True)
+@pytest.mark.parametrize(
+    ("old", "new", "codes"),
+    [
+        ("[plant/debug]", '["plant/#"]', ["MOM819"]),
+        ("[plant/debug]", "[plant/debug, plant/keys]", ["MOM819"]),
+        ("deny: true}", "deny: true}, {filter: office/pay, deny: true}", ["MOM803"]),
+        ("subscribers: [lake]", "subscribers: [lake, pond]", ["MOM803"]),
+        ('"ring/debug/#"', '"ring/#"', ["MOM801"]),
+        ("links:", "links:  # Every line moves.\n", []),
+        ("topics: [plant/debug]", "topics: [other]", []),
+    ],
+)
+def test_format_1_reports_the_wider_faults_that_its_entries_show(
+    case: None, old: str, new: str, codes: list[str]
+) -> None:
+    edit("topology.yaml", old, new)
+    assert [code for code in new_codes("ea9c9260c.json") if code != "MOM805"] == codes
+
+
 @pytest.mark.parametrize("case", ["password"], indirect=True)
 def test_a_digest_does_not_hide_another_address(case: None) -> None:
     assert "sha256" in Path("bb19cf7.json").read_text("utf-8")

@@ -114,6 +114,57 @@ def test_an_accepted_finding_passes_and_leaves_the_verdict(name, way):
     assert accepted_states == states or way == "select"  # A rule that is not selected need not run.
 
 
+TWO_UNCHECKED = """\
+momlint: 1
+routing: {product: mosquitto}
+brokers: [hq, shop, depot]
+links:
+  - {from: hq, to: shop}
+  - {from: hq, to: depot}
+topics:
+  prices: {publishers: [hq], subscribers: [shop], durable: true}
+"""
+STOCK = "  stock: {publishers: [hq], subscribers: [depot], durable: true}\n"
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize(
+    ("accepted", "expected"), [([], 3), (["shop"], 3), (["depot"], 3), (["shop", "depot"], 0)], ids=str
+)
+def test_a_comment_on_one_unchecked_requirement_accepts_no_second(accepted, expected):
+    text = TWO_UNCHECKED + STOCK
+    for broker in accepted:
+        text = text.replace(f"to: {broker}}}", f"to: {broker}}}  # momlint: ignore[MOM816]")
+    write({"topology.yaml": text})
+    assert outcome()[0] == expected
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize("subscriber", ["depot", "shop"], ids=["another link", "the same link"])
+def test_a_baseline_with_one_unchecked_requirement_accepts_no_second(subscriber):
+    write({"topology.yaml": TWO_UNCHECKED})
+    run("baseline", "write", ".")
+    assert outcome("--baseline", "momlint-baseline.json")[0] == 0
+    write({"topology.yaml": TWO_UNCHECKED + STOCK.replace("depot", subscriber)})
+    assert outcome("--baseline", "momlint-baseline.json")[0] == 3
+
+
+ORDERS = """\
+resource "aws_sns_topic" "orders" { name = "orders" }
+resource "aws_sqs_queue" "billing" { name = "billing" }
+"""
+
+
+def test_an_accepted_fault_accepts_no_requirement_that_lacks_a_check():
+    """Nothing delivers `orders`. No check applies to `refunds`, and it has no finding."""
+    topics = "  orders: {publishers: [orders], subscribers: [billing]}\n"
+    write({"main.tf": ORDERS, "topology.yaml": f"momlint: 1\ndeployment: .\ntopics:\n{topics}"})
+    assert outcome("--ignore", "MOM803")[0] == 0
+    topics += "  refunds: {publishers: [orders], subscribers: [orders]}\n"
+    write({"topology.yaml": f"momlint: 1\ndeployment: .\ntopics:\n{topics}"})
+    assert outcome("--ignore", "MOM803")[0] == 3
+
+
 def test_a_duplicate_fails_only_the_entries_that_refuse_it():
     others = "  news: {publishers: [hq], subscribers: [shop], duplicates: allow}\n"
     others += "  stock: {publishers: [hq], subscribers: [a]}\n"

@@ -5,4 +5,5 @@
 3. `gaps` sets aside the gaps in parts that the change only adds, such as another chart.
 4. `routes` compares each required route, and `route_findings` chooses the finding for each lost one.
 5. `check` makes errors of the findings that withhold the proof.
+6. `suppressions` finds the faults that have grown under an old comment or ``ignore`` entry.
 """

@@ -30,6 +30,7 @@ from momlint.revisions.edited_files import relative_name
 
 if TYPE_CHECKING:
     from momlint.comparison.proofs.route_findings import RouteFindings
+    from momlint.comparison.versions import FileVersions
 
 
 class CheckedUnit(NamedTuple):
@@ -73,6 +74,43 @@ class LostProofs:
             elif former_file is not None and may_have_lost(verdict) and self._options.selects_in(file, PROOF_LOST):
                 self._compare(unit, result, verdict, former_file)
         return self._own
+
+    def check_suppressions(
+        self, checked: Iterable[CheckedUnit], old_units: Sequence[Unit], versions: FileVersions
+    ) -> FileResult:
+        """Report the faults that a suppression of the base hides, and that the base lacks. Call `check` first."""
+        widened = FileResult()
+        for unit, result in checked:
+            if result.rows_by_class or not (result.suppressions or any(found.ignored_by for found in result.findings)):
+                continue
+            from momlint.comparison.proofs.routes import Version
+            from momlint.comparison.proofs.suppressions import Suppressed, wider_faults
+
+            suppressed = Suppressed.of(result, self._options)
+            if (routes := self.lost_routes.get(id(result))) is not None:
+                suppressed = [entry for entry in suppressed if not routes.has_loss_of(entry.finding)]
+            former_unit = self._former_unit(unit, old_units) if suppressed else None
+            if former_unit is None or (former := self._formers().checked(former_unit)).obstacle:
+                continue
+            assert former.opened is not None
+            old, new = Version(former.opened, former.result), Version(self._files.open(unit, self._options), result)
+            for problem in wider_faults(suppressed, old, new, versions, self._options):
+                add_problem(widened, problem, os.curdir, self._options)
+                widened.findings[-1] = replace(widened.findings[-1], lost_proof=LostProof())
+            widened.sources |= result.sources
+        return widened
+
+    def _former_unit(self, unit: Unit, old_units: Sequence[Unit]) -> Unit | None:
+        """Return the unit in the base if the change edits it. A deployment needs no topology file."""
+        if (file := topology_file_of(unit)) is not None:
+            former_file = self._texts.former_name(relative_name(file))
+            return None if former_file is None else self._edited_predecessor(unit, former_file)
+        assert not isinstance(unit, str)
+        files = {self._texts.former_name(relative_name(file)) for file in unit.files}
+        deployments = [old for old in old_units if not isinstance(old, str) and not files.isdisjoint(old.files)]
+        return max(
+            deployments, key=lambda old: (len(files.intersection(old.files)), old.name == unit.name), default=None
+        )
 
     def _mark_new_settings(self, unit: Unit, result: FileResult, former_file: str | None) -> None:
         """Compare the settings of a proof with those of the base. A new file needed none there."""

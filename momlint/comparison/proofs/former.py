@@ -58,6 +58,7 @@ class FormerProofs:
         self._files = OpenedFiles() if has_other_settings else files
         self._base, self._run_options, self._has_other_settings = base, options, has_other_settings
         self.units = cache(self._units)
+        self._checked: dict[int, tuple[Unit, FormerProof]] = {}
 
     @cached_property
     def _options(self) -> Options:
@@ -89,7 +90,12 @@ class FormerProofs:
             return names_in(unit, self._options.workspace())
 
     def checked(self, unit: Unit) -> FormerProof:
-        """Check one of the `units`."""
+        """Check one of the `units`, or return its earlier result."""
+        if id(unit) not in self._checked:
+            self._checked[id(unit)] = unit, self._proof_of(unit)
+        return self._checked[id(unit)][1]
+
+    def _proof_of(self, unit: Unit) -> FormerProof:
         read: list[Opened] = []
         with self._base.entered():
             try:

@@ -64,6 +64,10 @@ class RouteFindings:
                     self._judge(loss, losses, loaded)
         return bool(self.showing or self.own) or self._comparison.is_complete
 
+    def has_loss_of(self, finding: Finding) -> bool:
+        """Return whether one of the `own` findings is about the same requirement and kind of fault as another."""
+        return any(self._is_about(finding, loss) for loss in self.own)
+
     def with_losses(self, trial: Outcome) -> Outcome:
         """Add the `own` findings to a trial that still has their losses."""
         comparison = RouteComparison(self._old, Version(trial.opened, trial.result))

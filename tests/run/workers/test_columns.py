@@ -12,6 +12,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from momlint.analysers.bridged.deliveries.blocked_topics import BlockedTopics
+from momlint.analysers.bridged.model.topic_subsets import TopicSubset
 from momlint.base.phrasing import phrase
 from momlint.findings import (
     Affected,
@@ -27,7 +28,7 @@ from momlint.findings import (
     Summary,
     Witness,
 )
-from momlint.findings.routes import BlockingLink, FilterRule, PackedRoutes, RouteSet
+from momlint.findings.routes import BlockingLink, DetailedRoutes, FilterRule, PackedRoutes, RecordedSubset, RouteSet
 from momlint.findings.verdict import Property
 from momlint.lint import FileResult
 from momlint.run.workers import columns
@@ -123,6 +124,15 @@ def test_the_routes_of_a_large_fleet_survive() -> None:
     column = columns.column_of(Affected)
     (restored,) = column.read(column.write([Affected(("sales/#",), 3, routes)]))
     assert restored.routes == routes
+
+
+def test_the_subset_of_a_route_survives() -> None:
+    routes = DetailedRoutes(RouteSet("sales/#", "hq", 1, ("eu",)), TopicSubset.of_filter("mqtt", "sales/+/eu"), "red")
+    column = columns.column_of(Affected)
+    (restored,) = column.read(column.write([Affected(("sales/#",), 1, (routes,))]))
+    (detail,) = restored.routes
+    assert (detail.routes, detail.scenario) == (routes.routes, "red")
+    assert detail.subset.recorded() == RecordedSubset(("sales/+/eu",))
 
 
 def test_another_schema_is_refused() -> None:

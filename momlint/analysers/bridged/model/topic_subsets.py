@@ -62,6 +62,12 @@ class TopicSubset(NamedTuple):
         return cls(language.syntax, language.glued, language.dollars, net.prefixes[publisher], topics)
 
     @classmethod
+    def of_filter(cls, syntax: Syntax, text: str) -> TopicSubset:
+        """Return all topics of a filter."""
+        language = Language(syntax)
+        return cls(syntax, language.glued, text.startswith("$"), (), Constrained((whole(language.filter(text)),), ()))
+
+    @classmethod
     def from_data(cls, data: Any) -> TopicSubset:
         """Reverse `data`."""
         syntax, glued, dollars, prefix, *conditions = data
