@@ -60,7 +60,7 @@ def _other_nodes(change: Difference) -> Outcome:
 
 def _other_type(change: Difference) -> Outcome:
     reason = f"{_queue(change.name)} is a {change.old['type']} queue, and cannot become a {change.new['type']} queue"
-    return Outcome(Effect.REFUSED, reason, f"keep `replicas`, or {NEW_FOLDER}", _store(change))
+    return Outcome(Effect.REFUSED, reason, f"keep `replicas`, or {NEW_FOLDER}")
 
 
 def _other_reader(change: Difference) -> Outcome:
@@ -82,11 +82,7 @@ def _other_limits(change: Difference) -> Outcome:
     if not lower:
         return JOB
     reason = f"{_queue(change.name)} drops the messages that exceed {' and '.join(lower)}"
-    return Outcome(Effect.LOSS, reason, store=_store(change))
-
-
-def _store(change: Difference) -> StoreName:
-    return StoreName("queue", name_parts(change.name)[1])
+    return Outcome(Effect.LOSS, reason, store=StoreName("queue", name_parts(change.name)[1]))
 
 
 def _queue(name: str) -> str:

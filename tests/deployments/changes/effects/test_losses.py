@@ -188,6 +188,9 @@ SAFE = {
         design("kafka", [berths("replicas: 3"), berths("replicas: 3", "cranes")]),
         design("kafka", [berths("replicas: 3")]),
     ),
+    "design: a further replica of a queue": tuple(
+        design("rabbitmq", [berths(f"replicas: {count}")], CLUSTER.replace("a, b, c", "a, b")) for count in (1, 2)
+    ),
     "design: further partitions": (table(12), table(24)),
     "design: larger backlog": (linked("nats", "max_messages: 2000"), linked("nats", "max_messages: 5000")),
     "design: servers that Compose cannot rename": (
