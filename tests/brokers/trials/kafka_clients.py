@@ -323,7 +323,9 @@ class KafkaClients(Clients):
             written = dict(line.split("=", 1) for line in lines if not line.startswith("#"))
             if login:
                 written["ssl.keystore.location"] = self.project.on_host(self.project.credentials(login).certificate)
-        written["bootstrap.servers"] = ",".join(f"{name}:9092" for name in self._brokers_of(cluster))
+        # A real Docker host cannot resolve the names of containers, so its clients keep the written addresses.
+        if isinstance(self.project, Project):
+            written["bootstrap.servers"] = ",".join(f"{name}:9092" for name in self._brokers_of(cluster))
         return " ".join(f"{name}={value}" for name, value in {**written, **settings}.items())
 
     def _ask(self, *words: str) -> list[str]:
