@@ -167,8 +167,9 @@ class Draft:
     #: The key inside `place` that `label` means. It is ignored if the file does not have it.
     label_place: Place | None = field(default=None, hash=False, compare=False)
     faults: Sequence[TopicRoutes] = field(default=(), hash=False, compare=False)
-    #: The keys of the entries whose subscribers get this duplicate. An empty key stands for ``subscriptions``.
-    duplicated: frozenset[str] = field(default=frozenset(), hash=False, compare=False)
+    #: The keys of the entries whose subscribers get the copies of this loop or duplicate. An empty key stands for
+    #: ``subscriptions``.
+    repeated: frozenset[str] = field(default=frozenset(), hash=False, compare=False)
 
 
 #: The former names of some rules, which stored settings and suppressions may have, and their present names.

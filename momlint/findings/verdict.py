@@ -223,14 +223,20 @@ class RequirementState(NamedTuple):
     clients: tuple[RequiredClient, ...] = ()
     #: The number of requirements that it stands for, which is more than 1 for a class of topics. The counts cover all.
     alike: int = 1
-    #: Whether it would hold, except that a subscriber gets or may get a second copy.
-    has_only_duplicates: bool = False
+    #: If a subscriber's further copies decide the state: the state, reason and findings that it has apart from them.
+    without_copies: tuple[State, str, tuple[Evidence, ...]] | None = None
+
+    @property
+    def has_only_duplicates(self) -> bool:
+        """Return whether it would hold, except that a subscriber gets or may get further copies."""
+        return self.without_copies is not None and self.without_copies[0] is State.HOLDS
 
     def apart_from_duplicates(self) -> RequirementState:
         """Return the state for a claim that says nothing about duplicates, such as a certificate."""
-        if not self.has_only_duplicates:
+        if self.without_copies is None:
             return self
-        return self._replace(state=State.HOLDS, reason="", findings=(), has_only_duplicates=False)
+        state, reason, findings = self.without_copies
+        return self._replace(state=state, reason=reason, findings=findings, without_copies=None)
 
 
 #: Why a route is exempt: one of its ends is down without a failover target, no path joins its ends, or a failure that

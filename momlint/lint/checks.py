@@ -271,8 +271,8 @@ def _add_draft(
     _mark_last(result, loaded.shared_entry(draft.place))
     if draft.label_place is not None:
         result.findings[-1] = replace(result.findings[-1], label_location=loaded.locate_written(draft.label_place))
-    if draft.duplicated and loaded.topology is not None:
-        entries = (topic for topic in loaded.topology.topics if topic.name in draft.duplicated)
+    if draft.repeated and loaded.topology is not None:
+        entries = (topic for topic in loaded.topology.topics if topic.name in draft.repeated)
         concerns = frozenset((*loaded.locate(topic.place.key)[:2], topic.name) for topic in entries)
         result.findings[-1] = replace(result.findings[-1], concerns=concerns)
 

@@ -75,7 +75,7 @@ def with_concerns(
     broken_parts = [part for cause in causes if _is_broken(cause) for part in cause.parts]
     broken = {part.link for part in broken_parts if isinstance(part, LinkPart)}
     for position, finding in enumerate(concerned):
-        if finding.concerns and Property.DUPLICATE_FREEDOM in finding.meaning.refutes:
+        if finding.concerns and finding.meaning.is_about_repeats:
             crossed = {part.link for part in links.parts_of(finding) if isinstance(part, LinkPart)}
             if not broken.isdisjoint(crossed):  # The second copy arrives only once that link is repaired.
                 concerned[position] = replace(finding, concerns=None)
@@ -130,7 +130,7 @@ def _with_looping(finding: Finding, by_topic: Mapping[str, CheckedRequirement], 
             if any(name in ends for name in names) and covers(topic.filter, example, syntax):
                 keys.add(topic.name)
     entries = [by_topic[key] for key in keys if key in by_topic and by_topic[key].routes]
-    return replace(finding, concerns=_ids(entries)) if entries else finding
+    return replace(finding, concerns=_ids(entries).union(finding.concerns or ())) if entries else finding
 
 
 def _is_duplicate_of_reader(finding: Finding) -> bool:

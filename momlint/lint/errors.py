@@ -45,11 +45,13 @@ class ReportedErrors:
     def includes_draft(self, draft: Draft) -> bool:
         """Like `includes`, for a finding of an analyser. Later passes may move it, so any comment for it counts.
 
-        A warning about a cut counts too, because it is a counterexample that ends the proof of ``tolerate``.
+        A warning about a cut counts too, because it is a counterexample that ends the proof of ``tolerate``. So does
+        one about a duplicate at a stated subscriber.
         """
         rule = self._options.rule(draft.code)
         is_cut = rule.severity is Severity.WARNING and rule.meaning().doubts == {Property.FAULT_TOLERANCE}
-        if rule.severity is not Severity.ERROR and not is_cut:
+        ends_proof = is_cut or (rule.severity is Severity.WARNING and bool(draft.repeated))
+        if rule.severity is not Severity.ERROR and not ends_proof:
             return False
         if any(covers(prefix, selector_of(draft)) for prefix in self._suppressed):
             return False
@@ -64,7 +66,7 @@ class ReportedErrors:
             rule=rule,
             is_hidden=not self._options.selects_in(file, selector_of(draft)),
         )
-        return self._is_shown(finding) if is_cut else self.includes(finding)
+        return self._is_shown(finding) if ends_proof else self.includes(finding)
 
     def first_of_input(self, findings: Iterable[Finding]) -> Finding | None:
         """Return the first reported error that leaves the meaning of a topology file unknown."""

@@ -209,9 +209,12 @@ def _requirement_states(
             state, reason, evidence = State.UNCHECKED, entry.unchecked, ()
         else:
             state, reason, evidence = State.HOLDS, "", ()
-        has_only_duplicates = bool(duplicates) and state is State.HOLDS
-        if has_only_duplicates:
-            state = State.FAILS if any(map(_is_certain_duplicate, duplicates)) else State.DOUBTED
+        # A certain fault outranks a gap or a doubt.
+        is_repeated = entry.input_error is None and any(map(_is_certain_repeat, duplicates))
+        without_copies = None
+        if (duplicates and state is State.HOLDS) or (is_repeated and state is not State.FAILS):
+            without_copies = state, reason[:], evidence
+            state = State.FAILS if is_repeated else State.DOUBTED
             reason, evidence = _reason(duplicates, by_code), _evidence(duplicates)
         yield RequirementState(
             topic=entry.topic,
@@ -225,13 +228,13 @@ def _requirement_states(
             exempt=entry.exempt,
             clients=entry.clients,
             alike=entry.alike,
-            has_only_duplicates=has_only_duplicates,
+            without_copies=without_copies,
         )
 
 
-def _is_certain_duplicate(finding: Finding) -> bool:
-    """Return whether a subscriber gets a second copy. A loop over a standby address may never arise."""
-    return Property.DUPLICATE_FREEDOM in finding.meaning.refutes and not finding.doubts
+def _is_certain_repeat(finding: Finding) -> bool:
+    """Return whether a subscriber gets further copies. A loop that needs an undeclared failure may never arise."""
+    return finding.reason != "after-failover" and not finding.doubts
 
 
 def _may_affect(finding: Finding, entry: CheckedRequirement) -> bool:

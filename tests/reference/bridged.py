@@ -11,7 +11,7 @@ from functools import cached_property, partial
 from itertools import combinations, product
 from typing import NamedTuple
 
-from tests.reference.bridged_backlogs import Queues, overflows
+from tests.reference.bridged_backlogs import Queues, floods, overflows
 from tests.reference.bridged_connections import with_separate_bridges
 from tests.reference.bridged_flow import MAX_GROWTH, TooLarge, connection_of, ends_of, exact, first_up, networks_of
 from tests.reference.bridged_outages import empty_standbys, losses_in_outages
@@ -34,7 +34,7 @@ MAX_PLACES = 729
 MAX_RACES = 10_000
 #: The kinds of fault that are warnings. All kinds withhold the proof.
 WARNINGS = frozenset({"duplicate", "partial-loss", "core-cut", "standby-leak", "standby-escape"})
-WARNINGS |= {"fragile-specification", "undeclared-loop", "unknown-durability"}
+WARNINGS |= {"fragile-specification", "undeclared-loop", "unknown-durability", "flooded"}
 
 
 class Fault(NamedTuple):
@@ -51,6 +51,7 @@ class Fault(NamedTuple):
     | not-durable | A ``durable`` route loses a message in the outage of one connection, or in a full queue |
     | also-not-durable | The same for a route that already has a loss under some pick or order |
     | unknown-durability | It does so unless a link of unknown durability or room keeps the message |
+    | flooded | Such a route shares a queue with the copies of a loop, and that queue is not unlimited |
     | empty-standby | The subscribers of such a route fail over to a broker that lacks its earlier messages |
     | standby-leak | A copy reaches a forbidden broker if one connection moves, although no checked failure moves it |
     | escape, standby-escape | The same two for a broker that ``stays-within`` does not allow, or a client there |
@@ -68,6 +69,8 @@ class Fault(NamedTuple):
     publisher: str = ""
     topic: str = ""
     broker: str = ""
+    #: For a loop or a duplicate, the keys of the entries whose subscribers get the copies and refuse them.
+    readers: frozenset = frozenset()
 
 
 class Client(NamedTuple):
@@ -528,6 +531,8 @@ class Reference:
         routes = [route for route in self.requirements if self.entry_of(route.subscriber).get("durable")]
         routes = [route for route in routes if route.loss == "loss"]
         queues = Queues(self)
+        for route, connection in floods(self.normal, routes, queues):
+            yield route.fault("flooded", (connection,), route.subscriber.home)
         for placed in self.places if routes else ():
             normal = Scenario(self, frozenset(), placed=placed)
             failing = set()
@@ -598,10 +603,9 @@ class Scenario:
         }
         served = [client for client in reference.subscribers if self.server(client, "subscribers")]
         self.subscriptions = [(self.server(client, "subscribers"), self.filter_of(client)) for client in served]
+        self._readers = [*zip(served, self.subscriptions, strict=True)]
         self._refusing_copies = [
-            subscription
-            for client, subscription in zip(served, self.subscriptions, strict=True)
-            if "duplicates" not in reference.entry_of(client)
+            reader for reader in self._readers if "duplicates" not in reference.entry_of(reader[0])
         ]
         # `local` subscriptions are AMQP bindings. Alone, they say nothing about the brokers of another protocol.
         if reference.syntax != "amqp" and all(client.is_local for client in reference.subscribers):
@@ -662,8 +666,11 @@ class Scenario:
 
     def arrivals(self, publisher, subscriber, topic):
         """Return the copies of a message that a subscriber gets in any run."""
-        requirement = Requirement(publisher, subscriber, topic)
-        return [copy for run in self.runs(publisher, topic) for copy in self._received(requirement, run)]
+        return self.copies_for(Requirement(publisher, subscriber, topic))
+
+    def copies_for(self, requirement):
+        runs = self.runs(requirement.publisher, requirement.topic)
+        return [copy for run in runs for copy in self._received(requirement, run)]
 
     def _start_of(self, spec):
         """Return the broker that serves the source of a specification. Without one, its clients stay where they are."""
@@ -761,17 +768,29 @@ class Scenario:
         stored = self.stored(publisher, "publishers", topic)
         loops, repeated = self.network.repeats(origin, stored)
         if loops:
-            yield self._fault("loop", None, publisher, topic, "")
+            yield self._fault("loop", None, publisher, topic, "")._replace(readers=self._flooded(origin, stored))
         for broker, name in repeated:
             # A second copy is a duplicate only if a subscriber refuses it, or if the broker's subscribers are unknown.
-            is_wanted = any(server == broker and pattern.matches(name) for server, pattern in self._refusing_copies)
-            if is_wanted or (broker in self._undeclared and not self.brokers[broker].get("external")):
-                yield self._fault("duplicate", None, publisher, topic, broker)
+            readers = _keys_reading(self._refusing_copies, broker, [name], 1)
+            if readers or (broker in self._undeclared and not self.brokers[broker].get("external")):
+                yield self._fault("duplicate", None, publisher, topic, broker)._replace(readers=readers)
         # A declared subscriber reads every name that its subscription matches.
         for broker, names in self.network.names_together(origin, stored) if self.reference.renamings else ():
-            patterns = (pattern for server, pattern in self._refusing_copies if server == broker)
-            if any(sum(map(pattern.matches, names)) > 1 for pattern in patterns):
-                yield self._fault("duplicate", None, publisher, topic, broker)
+            if readers := _keys_reading(self._refusing_copies, broker, names, 2):
+                yield self._fault("duplicate", None, publisher, topic, broker)._replace(readers=readers)
+
+    def _flooded(self, origin, topic):
+        """Return the keys of the subscribers that get a message again and again, under one name or under new ones."""
+        keys = frozenset()
+        for run in self.network.runs(origin, topic):
+            for copy in self.network.endless(run):
+                keys |= _keys_reading(self._readers, copy.header.broker, [copy.header.topic], 1)
+            for copy in self.network.from_later_rounds(run):
+                broker = copy.header.broker
+                names = {other.header.topic for other in run.copies if other.header.broker == broker}
+                readers = [reader for reader in self._readers if reader[1][1].matches(copy.header.topic)]
+                keys |= _keys_reading(readers, broker, names, 2)
+        return keys
 
     def unserved_subscriptions(self):
         """Yield a loss for each subscription that no message reaches, and of which no message is required."""
@@ -865,6 +884,12 @@ class Scenario:
             ):
                 return True
         return False
+
+
+def _keys_reading(readers, broker, names, least):
+    """Return the key of each subscriber at a broker that matches at least that many `names`."""
+    patterns = [(client.key, pattern) for client, (server, pattern) in readers if server == broker]
+    return frozenset(key for key, pattern in patterns if sum(map(pattern.matches, names)) >= least)
 
 
 def _by_time(copy):

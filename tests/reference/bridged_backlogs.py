@@ -225,6 +225,20 @@ class LimitedOutage(Outage):
         return runs
 
 
+def floods(normal, routes, queues):
+    """Yield each of some routes that shares a bounded queue with the copies of a loop, and that queue's connection."""
+    reference, network, flooded = normal.reference, normal.network, set()
+    for publisher in reference.checked_publishers if routes else ():
+        for run in (run for topic in reference.messages[publisher] for run in normal.runs(publisher, topic)):
+            for copy in network.endless(run) | network.from_later_rounds(run):
+                if queues.limit(copy.path[-1], "max_messages") != inf:
+                    flooded.add(queues.queue_of(copy.path[-1]))
+    for route in routes if flooded else ():
+        crossed = {queues.queue_of(step) for copy in normal.copies_for(route) for step in copy.path}
+        for connection, _ in sorted(crossed & flooded):
+            yield route, connection
+
+
 def overflows(normal, routes, queues):
     """Yield the kind of fault, the route and the connection for each outage that fills a queue of a route, or may.
 

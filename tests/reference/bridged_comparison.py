@@ -57,6 +57,7 @@ HIDDEN_BY = {
     "core-cut": {"loss", "cut", "stranded"},
     "duplicate": {"loop"},
     "empty-standby": {"loss"},
+    "flooded": {"loop"},
     "lost-write": {"store"},
     "partial-loss": {"loss"},
     "standby-leak": {"leak"},
@@ -150,16 +151,16 @@ def omits_undeclared_loops(report):
     return any(limit.name == "undeclared-loops" for limit in report.verdict.limits)
 
 
-def entry_states(document, report):
-    """Return the states of each entry of ``topics``. An entry has a further state for each overlap.
-
-    The reference relates a duplicate to no entry, so these states omit duplicates too.
-    """
+def _keys_by_line(document):
     if not document.get("topics"):
         return {}
-    first_line = text_of(document).splitlines().index("topics:") + 2
-    keys = dict(enumerate(document["topics"], first_line))
-    states = {key: set() for key in document["topics"]}
+    return dict(enumerate(document["topics"], text_of(document).splitlines().index("topics:") + 2))
+
+
+def entry_states(document, report):
+    """Return the states of each entry of ``topics``, apart from its copies. It has a further state for each overlap."""
+    keys = _keys_by_line(document)
+    states = {key: set() for key in keys.values()}
     for requirement in report.verdict.requirements:
         if requirement.line in keys:
             states[keys[requirement.line]].add(requirement.apart_from_duplicates().state.value)
@@ -194,9 +195,7 @@ def disagreements(document, report):
     # MOM503 reports a colour that cuts every route, and only puts the entries in doubt.
     cuts_all = any(finding.code == "MOM503" and kinds_of(finding) for finding in report.findings)
     warnings = WARNINGS | {"cut"} if cuts_all else WARNINGS
-    failing = (entry for entry in report.verdict.requirements if entry.state == "fails")
-    if "duplicate" not in expected and any(entry.has_only_duplicates for entry in failing):
-        lines.append("an entry fails without a duplicate")
+    lines += _copy_disagreements(document, report, faults)
     for key, states in entry_states(document, report).items():
         kinds = {fault.kind for fault in faults if fault.entry == key}
         # An entry has one state, so a doubt hides that it is also undecided.
@@ -204,6 +203,31 @@ def disagreements(document, report):
             states.add("undecided")
         lines += _entry_disagreements(kinds, kinds - warnings, states, bool(faults) or has_advice)
     return [*dict.fromkeys([*lines, *_property_disagreements(report, faults)])]
+
+
+def _copy_disagreements(document, report, faults):
+    """Yield a line for each entry that does not fail and have a witness exactly if its subscribers get further copies.
+
+    The finding about a loop also stands for the duplicates of a message that floods an entry.
+    """
+    for line, key in _keys_by_line(document).items():
+        expected = {fault.kind for fault in faults if key in fault.readers}
+        witnessed = set()
+        for finding in report.findings:
+            if any(span.start.line == line for _, span, _ in finding.concerns or ()):
+                witnessed |= kinds_of(finding) & {"loop", "duplicate"}
+        states = {entry.state for entry in report.verdict.requirements if entry.line == line}
+        yield from (f"an entry has a false witness of a {kind}" for kind in sorted(witnessed - expected))
+        if "undecided" in states or is_undecided(report):
+            continue
+        if expected and "fails" not in states:
+            yield f"an entry does not fail despite its {' and '.join(sorted(expected))}"
+        flooding = {(fault.publisher, fault.topic) for fault in faults if key in fault.readers and fault.kind == "loop"}
+        needed = {
+            fault.kind for fault in faults if key in fault.readers and (fault.publisher, fault.topic) not in flooding
+        }
+        for kind in sorted((needed | expected & {"loop"}) - witnessed):
+            yield f"an entry lacks the witness of its {kind}"
 
 
 def _property_disagreements(report, faults):

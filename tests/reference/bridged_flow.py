@@ -234,6 +234,31 @@ class Network:
             self._repeats[broker, topic] = any(copy.loops for run in runs for copy in run.copies), sorted(repeated)
         return self._repeats[broker, topic]
 
+    def endless(self, run):
+        """Return the copies of a run that arrive again in each round of a loop that keeps the topic."""
+        copies = set()
+        for looping in (copy for copy in run.copies if copy.loops and copy.path[-1] in copy.path[:-1]):
+            start = looping.path.index(looping.path[-1]) + 1
+            renews = any(self.links[step.number].get("forgets") for step in looping.path[start:])
+            for copy in run.copies:
+                if copy.path[:start] == looping.path[:start] and self._passes_repeats(copy.path[start:], renews):
+                    copies.add(copy)
+        return copies
+
+    def _passes_repeats(self, steps, is_new_message):
+        """Return whether no receiver on some steps drops the copies of the later rounds."""
+        for link in (self.links[step.number] for step in steps):
+            is_new_message = is_new_message or link.get("forgets")
+            if link.get("deduplicated") and not is_new_message:
+                return False
+        return True
+
+    def from_later_rounds(self, run):
+        """Return the copies of a run that have crossed a link twice, if a loop renames the message in each round."""
+        if all(copy.path[-1] in copy.path[:-1] for copy in run.copies if copy.loops):
+            return set()
+        return {copy for copy in run.copies if len({(step.number, step.sender) for step in copy.path}) < len(copy.path)}
+
     def may_loop(self, broker, topic):
         """Return whether a message loops in some run. Each path is tried as if its copies won every race."""
         waiting = [(Copy(Header(broker, topic)), frozenset())]

@@ -1,6 +1,6 @@
 """Compares ``check`` with the reference on a series of random bridged files.
 
-python -m tests.reference.bridged_series FIRST COUNT [--combined | --levels] [--engine smt] [--shrink] [--log FILE]
+python -m tests.reference.bridged_series FIRST COUNT [--combined | --levels | --faults] [--engine smt] [--shrink]
 """
 
 import argparse
@@ -14,6 +14,7 @@ from typing import NamedTuple
 
 from momlint.base.errors import UsageError
 from tests.reference.bridged_comparison import check, disagreements, is_undecided, omits_undeclared_loops, text_of
+from tests.reference.bridged_faulty import with_several_faults
 from tests.reference.bridged_flow import TooLarge
 from tests.reference.bridged_generator import combined, features_of, is_reduced
 from tests.reference.bridged_levels import with_levels
@@ -70,6 +71,7 @@ def parser_of(description):
     files = parser.add_mutually_exclusive_group()
     files.add_argument("--combined", action="store_true", help="combine features that seldom meet otherwise")
     files.add_argument("--levels", action="store_true", help="give entries of `topics` their own `tolerate`")
+    files.add_argument("--faults", action="store_true", help="give each file several faults")
     return parser
 
 
@@ -85,6 +87,8 @@ class _Result(NamedTuple):
 def _document_of(arguments, seed):
     if arguments.levels:
         return with_levels(seed)
+    if arguments.faults:
+        return with_several_faults(seed)
     return combined(seed) if arguments.combined else generate(seed)
 
 
@@ -114,7 +118,7 @@ def run(arguments, compare):
     classes, statuses, pairs = Counter(), Counter(), {"sound": set(), "faulty": set()}
     proofs = Counter()
     for seed, result in _results(arguments, compare):
-        group = "faulty" if seed % 2 or arguments.combined else "sound"
+        group = "faulty" if seed % 2 or arguments.combined or arguments.faults else "sound"
         statuses[group, result.status] += 1
         if result.status == "proved":
             proofs[result.confirmation] += 1

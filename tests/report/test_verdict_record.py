@@ -79,7 +79,7 @@ def test_json_has_a_key_for_every_field_of_the_record() -> None:
     absent_if_empty = {"exemptions", "unprotected", "service_levels", "limits", "settings", "acknowledgements"}
     assert set(published) >= set(Verdict._fields) - absent_if_empty
     assert {*published["properties"][0], "solver", "trusted", "is_decided_by_solver"} == set(PropertyState._fields)
-    assert {*published["requirements"][0], "has_only_duplicates"} == set(RequirementState._fields)
+    assert {*published["requirements"][0], "without_copies"} == set(RequirementState._fields)
 
 
 def test_the_schema_describes_the_verdict_and_accepts_a_report_without_one() -> None:

@@ -92,6 +92,9 @@ def _mask_requirement(requirement: RequirementState, mask_text: Callable[[str], 
     if topic == requirement.topic and not (requirement.reason or requirement.clients):
         return requirement  # A large file has thousands of these.
     clients = tuple(client._replace(name=mask_text(client.name)) for client in requirement.clients)
+    if requirement.without_copies is not None:
+        state, reason, findings = requirement.without_copies
+        requirement = requirement._replace(without_copies=(state, mask_text(reason), findings))
     return requirement._replace(topic=topic, reason=mask_text(requirement.reason), clients=clients)
 
 

@@ -16,6 +16,7 @@ from momlint.analysers.bridged.model.form import BridgedNetwork, net_of
 from momlint.analysers.bridged.model.scenarios import colours_of, rewired
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.propagation.pruning import Pruner
+from momlint.analysers.bridged.search.known_faults import Faults
 from tests.analysers.bridged.engines import topology_of
 from tests.support.budget import SCALE
 
@@ -144,7 +145,7 @@ def test_a_skipped_scenario_or_move_has_no_new_fault(monkeypatch: pytest.MonkeyP
         outcomes = Outcomes(net, "graph")
         outcomes.find_faults()
         faults = faulty_connections(net)
-        failovers = failover.Failovers(outcomes, Pruner(net), set(), set(), 0)
+        failovers = failover.Failovers(outcomes, Pruner(net), Faults(), 0)
         for scenario in colours_of(net):
             if not failovers.may_add_faults(scenario):
                 skipped["scenarios"] += any(scenario.changed.values())

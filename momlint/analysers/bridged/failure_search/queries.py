@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import NamedTuple
 
 from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict
@@ -14,27 +14,13 @@ from momlint.analysers.bridged.model.prefixes import prefix_of
 from momlint.analysers.bridged.model.requirements import Requirement
 from momlint.analysers.bridged.model.scenarios import FailureUnit, failover_targets_of, movable_brokers, tolerance_of
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
+from momlint.analysers.bridged.search.known_faults import Faults
 from momlint.model.topology.takeover import ROLES
 
 #: The solver follows topic classes over about this many links in all, even if the failures are few.
 REFINE_UP_TO = 5_000
 #: The graph engine may search this many failures for loops and duplicates in place of a larger query.
 _FEW_REPLAYS = 32
-
-
-class Faults(NamedTuple):
-    """The connections of the loops and of the duplicates that are known."""
-
-    looping: frozenset[str]
-    duplicating: frozenset[str]
-
-    def facts(self, query: ToleranceQuery) -> Iterator[str]:
-        """Yield the names of the solver's variables that mark these connections, so that it finds only new faults."""
-        for connection, number in query.connections.items():
-            if connection in self.looping:
-                yield f"looping{number}"
-            if connection in self.looping or connection in self.duplicating:
-                yield f"known{number}"
 
 
 class SuspectCriteria(NamedTuple):

@@ -244,7 +244,7 @@ class Screening:
 
         def load() -> SolverSession:
             session = self._open(task, query)
-            if facts := [*known.facts(query)]:
+            if facts := [*query.facts_of(known)]:
                 session.require(Every(facts))
             return session
 

@@ -8,15 +8,21 @@ a *channel* holds the filters of one arc that lead from one port to another.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from functools import cache, reduce
+from functools import cache, cached_property, reduce
 from itertools import combinations, product
 from operator import and_
 from typing import NamedTuple
 
 from momlint.analysers.bridged.failure_search.smt_failures import ALWAYS, Condition, FailureModel, negated
-from momlint.analysers.bridged.failure_search.smt_tolerance import ConditionalGraph, DuplicateGraph, Gates
+from momlint.analysers.bridged.failure_search.smt_tolerance import (
+    ConditionalGraph,
+    DuplicateGraph,
+    Gates,
+    Readers,
+    distinct_copies,
+)
 from momlint.analysers.bridged.matching.patterns import Constrained, Pattern, Tokens, TooLarge, whole
 from momlint.analysers.bridged.model.form import BridgedNetwork, Need
 from momlint.analysers.bridged.model.meshes import without_pendant_meshes
@@ -25,7 +31,13 @@ from momlint.analysers.bridged.model.prefixes import PrefixIndex, prefix_of
 from momlint.analysers.bridged.search.classes import Classes, NarrowingSet, Rewritten, Step, TopicClass
 from momlint.analysers.bridged.search.races import meets_race
 from momlint.analysers.bridged.search.scope import FilterIndex
-from momlint.analysers.bridged.search.subscribers import repeated_example, shared_names
+from momlint.analysers.bridged.search.subscribers import (
+    reading_entries,
+    refusing_entries,
+    repeated_example,
+    shared_names,
+    subscribers_in,
+)
 from momlint.analysers.bridged.search.topic_class import BrokerTopic
 from momlint.analysers.bridged.solver.smt_flow import Nodes, UnrolledHop, unroll_hops
 
@@ -153,8 +165,20 @@ class Graphs:
                     steps[arc.tail, Rewritten(channel.tail)] += (Step(channel.arc, 0, Rewritten(channel.head), nth),)
             if steps:
                 unrolled = self.unrolled(net, TopicClass(0, NarrowingSet(()), (), steps), dict.fromkeys(steps, ALWAYS))
-                copies += self._copies(unrolled, lambda _: True, ())
-        return [*dict.fromkeys(copies)]
+                graph = self._copies(unrolled, lambda _: True, ())
+                if graph is not None:
+                    copies.append(_with_subscribers(graph, [*subscribers_in(self._with_moved_subscribers, family)]))
+        return distinct_copies(copies)
+
+    @cached_property
+    def _with_moved_subscribers(self) -> BridgedNetwork:
+        """Return the union with each subscription at every broker that may serve it."""
+        union = self.model.union
+        return replace(
+            union,
+            wanted=tuple(self._at_all_servers(union.wanted)),
+            entry_subscribers=tuple(self._at_all_servers(union.entry_subscribers)),
+        )
 
     def _shares_connections(self, core: Sequence[Channel], channels: Sequence[Channel]) -> bool:
         """Return whether a path can cross a connection both inside and outside a core. That hides a known duplicate."""
@@ -196,12 +220,7 @@ class Graphs:
 
     def copies_of_classes(self) -> list[DuplicateGraph]:
         """Return graphs of the published topic classes, in which a duplicate needs a subscription."""
-        union = self.model.union
-        net = replace(
-            union,
-            wanted=tuple(self._at_all_servers(union.wanted)),
-            entry_subscribers=tuple(self._at_all_servers(union.entry_subscribers)),
-        )
+        net = self._with_moved_subscribers
         classes = Classes(net, BoundedScope(net))
         copies: list[DuplicateGraph] = []
         for topic_class, starts in self.published(classes):
@@ -212,10 +231,15 @@ class Graphs:
             def is_counted(spot: BrokerTopic, topic_class: TopicClass = topic_class) -> bool:
                 return repeated_example(classes, topic_class, *spot) is not None
 
-            for graph in self._copies(unrolled, is_counted, [*_read_together(classes, topic_class, unrolled)]):
-                is_exact = not (unrolled.forgets or net.asks or graph is _ALWAYS_DUPLICATES)
-                copies.append(graph._replace(stops=tuple(_stops(graph, unrolled))) if is_exact else graph)
-        return [*dict.fromkeys(copies)]
+            together = [*_read_together(classes, topic_class, unrolled)]
+            graph = self._copies(unrolled, is_counted, [readers.nodes for readers in together])
+            if graph is _ALWAYS_DUPLICATES:
+                copies.append(graph)
+            elif graph is not None:
+                if not (unrolled.forgets or net.asks):
+                    graph = graph._replace(stops=tuple(_stops(graph, unrolled)))
+                copies.append(_with_readers(graph, classes, topic_class, unrolled, together))
+        return distinct_copies(copies)
 
     def _at_all_servers(self, needs: Sequence[Need]) -> Iterator[Need]:
         """Yield each subscription at every broker that may serve it."""
@@ -261,41 +285,69 @@ class Graphs:
 
     def _copies(
         self, unrolled: Unrolled, is_counted: Callable[[BrokerTopic], bool], further_sinks: Sequence[Nodes]
-    ) -> Iterator[DuplicateGraph]:
-        """Yield a graph with a sink for each spot that counts, unless no two paths meet in it."""
+    ) -> DuplicateGraph | None:
+        """Return a graph with a sink for each spot that counts, or None if no two paths meet in it."""
         graph = unrolled.graph
         if not further_sinks and all(len(nodes) < 2 for nodes in unrolled.nodes.values()):
-            return
+            return None
         droppable = {node for node, hop in unrolled.hops.items() if self.model.union.arcs[hop.step.arc].deduplicated}
         spots = unrolled.nodes.values()
         if droppable and not further_sinks and all(self._accepts_one_copy(unrolled, nodes) for nodes in spots):
-            return
+            return None
         if droppable and not droppable.isdisjoint(graph.cyclic):
             # The query has no deduplication, so it would take long to find this cycle in nearly every failure.
-            yield _ALWAYS_DUPLICATES
-            return
+            return _ALWAYS_DUPLICATES
         sinks = (*(nodes for spot, nodes in unrolled.nodes.items() if is_counted(spot)), *further_sinks)
         crossing: dict[int, list[int]] = defaultdict(list)
         for node, hop in unrolled.hops.items():
             connection = self.model.union.arcs[hop.step.arc].connection
             crossing[self.connections.setdefault(connection, len(self.connections))].append(node)
-        yield DuplicateGraph(
+        return DuplicateGraph(
             ConditionalGraph((*graph.sources, *sinks), (*graph.enabled, *[ALWAYS] * len(sinks)), graph.origins),
             tuple(range(len(graph.sources), len(graph.sources) + len(sinks))),
             tuple((connection, tuple(nodes)) for connection, nodes in crossing.items()),
         )
 
 
-def _read_together(classes: Classes, topic_class: TopicClass, unrolled: Unrolled) -> Iterator[Nodes]:
-    """Yield the nodes of each set of names at one broker that one subscriber reads."""
+def _with_subscribers(copies: DuplicateGraph, subscribers: Sequence[Need]) -> DuplicateGraph:
+    """Return a graph of ports in which every fault may affect all the subscribers of its family."""
+    reading = frozenset(need.requirement or "" for need in subscribers)
+    refusing = frozenset(need.requirement or "" for need in subscribers if not need.allows_duplicates)
+    return copies._replace(
+        refusing=(Readers(copies.sinks, refusing),),
+        reading=(Readers(tuple(copies.graph.cyclic), reading),) if copies.graph.cyclic else (),
+    )
+
+
+def _with_readers(
+    copies: DuplicateGraph, classes: Classes, topic_class: TopicClass, unrolled: Unrolled, together: Iterable[Readers]
+) -> DuplicateGraph:
+    """Return the graph of a class with the entries of each spot, and of the names that are read `together`."""
+    sinks_of: dict[Nodes, Nodes] = defaultdict(tuple)
+    for sink in copies.sinks:
+        sinks_of[copies.graph.sources[sink]] += (sink,)
+    refusing = [Readers(sinks_of[nodes], entries) for nodes, entries in together]
+    reading = []
+    for spot, nodes in unrolled.nodes.items():
+        if nodes in sinks_of:
+            entries = refusing_entries(classes, topic_class, *spot, frozenset())
+            refusing.append(Readers(sinks_of[nodes], frozenset(entries)))
+        if copies.graph.cyclic:
+            reading.append(Readers(nodes, frozenset(reading_entries(classes, topic_class, *spot, frozenset()))))
+    return copies._replace(refusing=tuple(refusing), reading=tuple(reading))
+
+
+def _read_together(classes: Classes, topic_class: TopicClass, unrolled: Unrolled) -> Iterator[Readers]:
+    """Yield the nodes of each set of names at one broker that one subscriber reads, with its entry."""
     if not classes.net.joined_prefixes:
         return
     names_at: dict[int, list[Rewritten]] = defaultdict(list)
     for broker, name in unrolled.nodes:
         names_at[broker].append(name)
     for broker, all_names in names_at.items():
-        for _, _, names in shared_names(classes, topic_class, broker, all_names):
-            yield tuple(node for name in names for node in unrolled.nodes[broker, name])
+        for need, _, names in shared_names(classes, topic_class, broker, all_names):
+            nodes = tuple(node for name in names for node in unrolled.nodes[broker, name])
+            yield Readers(nodes, frozenset([need.requirement or ""]))
 
 
 def _stops(copies: DuplicateGraph, unrolled: Unrolled) -> Iterator[tuple[int, int]]:

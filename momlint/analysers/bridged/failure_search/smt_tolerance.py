@@ -16,6 +16,7 @@ from typing import NamedTuple, TypeAlias
 
 from momlint.analysers.bridged.failure_search.smt_failures import ALWAYS, Condition, FailureModel
 from momlint.analysers.bridged.model.scenarios import FailureUnit, Scenario, may_fail
+from momlint.analysers.bridged.search.known_faults import Faults
 from momlint.analysers.bridged.solver.smt_flow import Nodes, TimeBudget
 from momlint.analysers.solving.session import Every, Formula, No, SolverModel, SolverSession, Some
 from momlint.base.components import strong_components
@@ -152,6 +153,13 @@ def _distinct(routes: Iterable[Iterable[GoalRoutes]]) -> tuple[GoalRoutes, ...]:
     return tuple(dict.fromkeys(chain.from_iterable(routes)))
 
 
+class Readers(NamedTuple):
+    """Some nodes, and the keys of the entries whose subscribers may get the copies there."""
+
+    nodes: Nodes
+    entries: frozenset[str]
+
+
 class DuplicateGraph(NamedTuple):
     """A graph in which to find loops and duplicates. `sinks` are the nodes at which a second copy counts.
 
@@ -163,6 +171,9 @@ class DuplicateGraph(NamedTuple):
     connections: tuple[tuple[int, Nodes], ...]
     #: The edges to a sink from a node after which a copy can return to that sink only in a loop, which does not count.
     stops: tuple[tuple[int, int], ...] = ()
+    #: The entries that refuse a second copy at the sinks, and those that a loop floods if it leads to their nodes.
+    refusing: tuple[Readers, ...] = ()
+    reading: tuple[Readers, ...] = ()
 
     def parting(self) -> list[tuple[int, int]]:
         """Return the edges after which a path shares no sink with one that leaves the node over another edge."""
@@ -171,6 +182,32 @@ class DuplicateGraph(NamedTuple):
     def meeting(self) -> list[tuple[int, int]]:
         """Return the same as `parting` for the reversed graph and its origins."""
         return _exclusive_edges(dict(enumerate(self.graph.sources)), range(self.graph.origins))
+
+
+def distinct_copies(copies: Iterable[DuplicateGraph]) -> list[DuplicateGraph]:
+    """Join the entries of the topics that flow alike, so that the query has each graph once."""
+    groups: dict[DuplicateGraph, list[DuplicateGraph]] = defaultdict(list)
+    for graph in copies:
+        groups[graph._replace(refusing=(), reading=())].append(graph)
+    return [
+        shared._replace(
+            refusing=_by_entries(readers for graph in group for readers in graph.refusing),
+            reading=_by_entries(readers for graph in group for readers in graph.reading),
+        )
+        for shared, group in groups.items()
+    ]
+
+
+def _by_entries(all_readers: Iterable[Readers]) -> tuple[Readers, ...]:
+    """Join the entries that read the same nodes, and then the nodes that have the same entries."""
+    entries_at: dict[Nodes, set[str]] = defaultdict(set)
+    for nodes, entries in all_readers:
+        entries_at[nodes] |= entries
+    nodes_of: dict[frozenset[str], list[int]] = defaultdict(list)
+    for nodes, joined in entries_at.items():
+        if joined:
+            nodes_of[frozenset(joined)] += nodes
+    return tuple(Readers(tuple(joined), entries) for entries, joined in nodes_of.items())
 
 
 def _exclusive_edges(successors: Mapping[int, Sequence[int]], ends: Iterable[int]) -> list[tuple[int, int]]:
@@ -208,6 +245,24 @@ class ToleranceQuery:
     #: The number of each connection.
     connections: dict[str, int] = field(default_factory=dict)
 
+    def entry_groups(self) -> dict[frozenset[str], int]:
+        """Number each set of entries that some nodes of `copies` have."""
+        groups = (readers.entries for graph in self.copies for readers in (*graph.refusing, *graph.reading))
+        return {entries: number for number, entries in enumerate(dict.fromkeys(groups))}
+
+    def facts_of(self, known: Faults) -> Iterator[str]:
+        """Yield the names of the variables that mark some known faults, so that the solver finds only new ones."""
+        for connection, number in self.connections.items():
+            if connection in known.looping:
+                yield f"looping{number}"
+            if connection in known.looping or connection in known.duplicating:
+                yield f"known{number}"
+        for entries, number in self.entry_groups().items():
+            if entries <= known.endless_entries:
+                yield f"flooded{number}"
+            if entries <= known.duplicated_entries:
+                yield f"duplicated{number}"
+
     def script(self) -> str:
         """Return the SMT-LIB script."""
         reasons: dict[str, list[str]] = {}
@@ -226,7 +281,12 @@ class ToleranceQuery:
         budgets = [([variables[unit] for unit in budget.units], budget.limit) for budget in self.model.budgets]
         alternatives = [_limits_of(self.model, case) for case in self.model.alternatives]
         return template("smt/relay_tolerance.smt2.j2").render(
-            vars(self), conditions=self.model.conditions, budgets=budgets, ways=reasons, alternatives=alternatives
+            vars(self),
+            conditions=self.model.conditions,
+            budgets=budgets,
+            ways=reasons,
+            alternatives=alternatives,
+            entry_groups=self.entry_groups(),
         )
 
 

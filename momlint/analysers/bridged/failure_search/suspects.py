@@ -16,7 +16,6 @@ from itertools import islice
 
 from momlint.analysers.bridged.failure_search.listing import listed_failures
 from momlint.analysers.bridged.failure_search.queries import (
-    Faults,
     SuspectCriteria,
     add_port_faults,
     moves_anything,
@@ -30,6 +29,7 @@ from momlint.analysers.bridged.failure_search.smt_tolerance import FailureSearch
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.scenarios import FailureUnit, Scenario, changing_network, tolerance_of
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
+from momlint.analysers.bridged.search.known_faults import Faults
 from momlint.analysers.ledger import ALL_ENTRIES, AllEntries
 from momlint.analysers.solving.limits import GaveUp
 from momlint.analysers.solving.session import Every, Formula, No, Some
@@ -197,9 +197,9 @@ class Suspects:
         self._require(No(self._names[goal]) for goal in goals)
 
     def know(self, faults: Faults) -> None:
-        """Stop looking for the loops and duplicates over some connections."""
+        """Stop looking for the loops and duplicates that some known ones cover."""
         if self._query is not None:
-            self._require(faults.facts(self._query))
+            self._require(self._query.facts_of(faults))
 
     def stop_reporting(self, code: str, failed: Iterable[FailureUnit] | None) -> None:
         """Stop looking for one of `LOSS_CODES` in the failures that include one of some units. None stands for all."""

@@ -15,7 +15,7 @@ from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import Literal, NamedTuple, TypeAlias
 
-from momlint.analysers.bridged.failure_search.queries import Faults, SuspectCriteria
+from momlint.analysers.bridged.failure_search.queries import SuspectCriteria
 from momlint.analysers.bridged.failure_search.screening import ScreeningSpread
 from momlint.analysers.bridged.fault_tolerance.exemptions import Exempt, RouteGroup, ScenarioExemptions
 from momlint.analysers.bridged.fault_tolerance.failover import Failovers
@@ -26,6 +26,7 @@ from momlint.analysers.bridged.fault_tolerance.survival import Survival
 from momlint.analysers.bridged.model.scenarios import FailureUnit, Scenario
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.search.arrivals import bit_set, members_of
+from momlint.analysers.bridged.search.known_faults import Faults
 from momlint.analysers.bridged.solver.cross_check import Queries
 from momlint.findings import Draft
 

@@ -7,7 +7,7 @@ Removing a link creates no loop or duplicate, so only a scenario that puts a lin
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterator, Mapping, Sequence, Set
+from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
 from itertools import compress, islice
@@ -25,6 +25,7 @@ from momlint.analysers.bridged.model.scenarios import MAX_FAILURES, FailureUnit,
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.propagation.pruning import Pruner
 from momlint.analysers.bridged.propagation.reduction import Reduction
+from momlint.analysers.bridged.search.known_faults import Faults
 from momlint.base.phrasing import joined, phrase
 from momlint.findings import Draft, Repair
 from momlint.findings.verdict import Trusted
@@ -84,20 +85,14 @@ def _describe_move(normal: BridgedNetwork, number: int, moved: Arc) -> tuple[str
 
 
 class Failovers:
-    """Finds the faults that normal operation lacks. Faults that share a connection with an earlier one are omitted.
+    """Finds the faults that are not yet `known`. `topology` is the index of the topology in its input."""
 
-    `looping` and `duplicating` hold the connections of the faults that are already reported. `topology` is the index
-    of the topology in its input.
-    """
-
-    def __init__(
-        self, outcomes: Outcomes, pruner: Pruner, looping: Set[str], duplicating: Set[str], topology: int
-    ) -> None:
+    def __init__(self, outcomes: Outcomes, pruner: Pruner, known: Faults, topology: int) -> None:
         self._outcomes = outcomes
         self._net = outcomes.net
         self._pruner = pruner
-        self._looping = frozenset(looping)
-        self._duplicating = frozenset(duplicating)
+        #: The faults that have a finding. Each search adds its own.
+        self.known = known
         self._topology = topology
         #: Whether `single_moves` has stopped at its limit.
         self.has_skipped_moves = False
@@ -203,20 +198,9 @@ class Failovers:
         return self._suspect_cores[key]
 
     def _new_faults(self, after: Outcomes, advice: _Advice | _PickAdvice) -> list[Draft]:
-        loops, looping = diagnosis.loops(after, advice, self._looping)
-        self._looping |= looping
-        duplicates, duplicating = diagnosis.duplicates(after, advice, self._looping | self._duplicating)
-        self._duplicating |= duplicating
+        loops, self.known = diagnosis.loops(after, advice, self.known)
+        duplicates, self.known = diagnosis.duplicates(after, advice, self.known)
         return [*loops, *duplicates]
-
-    @property
-    def reported(self) -> tuple[frozenset[str], frozenset[str]]:
-        """Return or restore the connections of the loops and duplicates that are already reported."""
-        return self._looping, self._duplicating
-
-    @reported.setter
-    def reported(self, connections: tuple[frozenset[str], frozenset[str]]) -> None:
-        self._looping, self._duplicating = connections
 
     def _search(self, net: BridgedNetwork) -> Outcomes:
         after = self._outcomes.of(net)
@@ -250,15 +234,48 @@ class Failovers:
         """Return a warning for each loop that arises when one connection moves to a standby address."""
         net = self._net
         drafts: list[Draft] = []
-        moves = (move for move in suspect_moves(net) if next(iter(move.values())).connection not in self._looping)
+        harmless: set[Hashable] = set()
+        moves = (move for move in self._moves_to_search() if self._shape_of(move) not in harmless)
         filter_count = max(1, sum(len(arc.entries) for arc in net.arcs))
         for move in islice(moves, 1 + _MAX_FILTERS // filter_count):
             after = self._search(rewired(net, move))
-            loops, looping = diagnosis.loops(after, _Advice(net, move, self._topology), self._looping)
-            self._looping |= looping
+            loops, self.known = diagnosis.loops(after, _Advice(net, move, self._topology), self.known)
             drafts += (after_move(draft, net, move) for draft in loops)
-        self.has_skipped_moves = next(moves, None) is not None
+            if not loops:
+                harmless.add(self._shape_of(move))
+        self.has_skipped_moves |= next(moves, None) is not None
         return drafts
+
+    def _shape_of(self, move: Mapping[int, Arc]) -> Hashable:
+        """Return a key that the moves of a large topology share if they differ only by an exchange of twins."""
+        number, arc = next(iter(move.items()))
+        rim, before = self._pruner.rim, self._net.arcs[number]
+        edge, standby = (arc.tail, arc.head) if arc.tail == before.tail else (arc.head, arc.tail)
+        if self._outcomes.reduction is not None and rim.is_edge(edge) and not rim.is_edge(standby):
+            positions = tuple(position for position, own in enumerate(rim.arcs_at[edge]) if own in move)
+            if len(positions) == len(move):  # Otherwise, the connection also serves other brokers.
+                return rim.role_in_entries(edge), positions, standby
+        return number, arc.tail, arc.head
+
+    def _moves_to_search(self) -> Iterator[dict[int, Arc]]:
+        """Yield the moves that may show a new loop. That of a looping connection may flood only a further entry.
+
+        A large topology tries one looping connection for each standby, because one mistake can make thousands loop.
+        """
+        net, tried = self._net, set()
+        entries = {need.requirement for need in (*net.wanted, *net.entry_subscribers)} - {None}
+        for move in suspect_moves(net):
+            number, arc = next(iter(move.items()))
+            _, standby = _describe_move(net, number, arc)
+            if arc.connection not in self.known.looping:
+                yield move
+            elif entries <= self.known.endless_entries:
+                continue
+            elif self._outcomes.reduction is not None and standby in tried:
+                self.has_skipped_moves = True
+            else:
+                tried.add(standby)
+                yield move
 
 
 def after_move(draft: Draft, net: BridgedNetwork, move: Mapping[int, Arc]) -> Draft:

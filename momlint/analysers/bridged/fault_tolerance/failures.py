@@ -16,7 +16,7 @@ from itertools import islice
 from typing import Protocol
 
 from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict
-from momlint.analysers.bridged.failure_search.queries import Faults, SuspectCriteria, are_cheaper_to_replay
+from momlint.analysers.bridged.failure_search.queries import SuspectCriteria, are_cheaper_to_replay
 from momlint.analysers.bridged.failure_search.screening import ScreeningSpread
 from momlint.analysers.bridged.failure_search.smt_goals import ViolationGoal, Violations, violations_of
 from momlint.analysers.bridged.failure_search.suspects import LOSS_CODES, Suspects, are_few
@@ -39,13 +39,13 @@ from momlint.analysers.bridged.model.scenarios import (
     changing_network,
     colours_of,
     is_tolerated,
-    may_reroute,
     movable_brokers,
     tolerance_of,
 )
 from momlint.analysers.bridged.model.time_limits import TIMED_OUT
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.propagation.pruning import Pruner
+from momlint.analysers.bridged.search.known_faults import Faults
 from momlint.analysers.ledger import ALL_ENTRIES, AllEntries, Ledger
 from momlint.base.clock import limited, with_timer_paused
 from momlint.base.errors import ReplayError
@@ -75,8 +75,7 @@ class Failures:
         outcomes: Outcomes,
         verdict: DeliveryVerdict | None,
         reported: Iterable[Draft],
-        looping: Set[str],
-        duplicating: Set[str],
+        known: Faults,
         topology: int,
         ledger: Ledger,
         *,
@@ -100,7 +99,7 @@ class Failures:
         self._outcomes = outcomes
         self._net = outcomes.net
         self._pruner = outcomes.pruner
-        self._failovers = Failovers(outcomes, self._pruner, looping, duplicating, topology)
+        self._failovers = Failovers(outcomes, self._pruner, known, topology)
         self._survival = Survival(outcomes, self._pruner, verdict, reported, ledger)
         self._bases = Bases(outcomes, self.colours, self._survival, self._failovers)
         #: The failures of the colours that were checked without disconnecting a route.
@@ -150,7 +149,7 @@ class Failures:
         """Check one of `pending` on a worker within `seconds`. Return None if the caller must check it."""
         survival, failovers = self._survival, self._failovers
         # Save what the check changes and restore it afterwards, so that one preview does not affect the next.
-        causes, connections, ledger, shared = survival.causes, failovers.reported, survival.ledger, survival.shared
+        causes, known, ledger, shared = survival.causes, failovers.known, survival.ledger, survival.shared
         survival.ledger = Ledger()
         survival.undecided.clear()
         limits = self._outcomes.limits
@@ -159,16 +158,16 @@ class Failures:
             preview = limited(seconds, partial(self._preview, replace(self.pending[number])))
         except (TooLarge, ReplayError):
             preview = None  # The caller gets the same error, and reports it.
-        survival.causes, failovers.reported, survival.ledger = causes, connections, ledger
+        survival.causes, failovers.known, survival.ledger = causes, known, ledger
         has_timeout, self._outcomes.limits = self._outcomes.limits.timeouts > limits.timeouts, limits
         # The queries of a result that the scenarios share count once, so the caller must compute it too.
         return None if has_timeout or survival.undecided or survival.shared != shared else preview
 
     def _preview(self, scenario: Scenario) -> ScenarioPreview:
-        survival, known = self._survival, Faults(*self._failovers.reported)
+        survival, known = self._survival, self.known
         with counting_apart(self._outcomes) as queries:
             drafts = self._bases.faults(scenario) if self._finds_faults else []
-        faults = FaultPreview(drafts, known, Faults(*self._failovers.reported), queries)
+        faults = FaultPreview(drafts, known, self.known, queries)
         causes, drafts, violations = survival.causes, [], Violations()
         with counting_apart(self._outcomes) as queries:
             if scenario.colour is not None:
@@ -183,14 +182,13 @@ class Failures:
         """Add the loops and duplicates of a scenario to `drafts`. Take them from its preview if that is still valid."""
         if not self._finds_faults:
             return
-        known = Faults(*self._failovers.reported)
-        drafts = None if preview is None else preview.faults.drafts_given(known)
+        drafts = None if preview is None else preview.faults.drafts_given(self.known)
         if preview is None or drafts is None:
             self.drafts += self._bases.faults(scenario)
             return
         found = preview.faults
         self.drafts += drafts
-        self._failovers.reported = known.looping | found.after.looping, known.duplicating | found.after.duplicating
+        self._failovers.known = self.known.joined(found.after)
         self._outcomes.queries.add(found.queries)
 
     def _adopt(self, preview: ScenarioPreview) -> list[Draft]:
@@ -228,7 +226,8 @@ class Failures:
             self._single_failures(shortcuts)
             self._open_requirements = []
         # A failure matters only if it can break a requirement, or add a loop or duplicate.
-        if not (self._open_requirements or (self._finds_faults and may_reroute(net))):
+        may_reroute = net.has_once or movable_brokers(net) or net.topology.takeover
+        if not (self._open_requirements or (self._finds_faults and may_reroute)):
             return True
         known, refines = self._known_faults, not are_cheaper_to_replay(self._outcomes)
         question = SuspectCriteria(self._open_requirements, survival.normal, known=known, refines_faults=refines)
@@ -247,7 +246,7 @@ class Failures:
     @property
     def _known_faults(self) -> Faults | None:
         """Return the faults that the solver need not find again, or None if it need not find any."""
-        return Faults(*self._failovers.reported) if self._finds_faults else None
+        return self.known if self._finds_faults else None
 
     def _shortcuts(self) -> Shortcuts | None:
         """Return the checks that decide single failures without a search, if they suit nearly all tolerated ones."""
@@ -431,7 +430,7 @@ class Failures:
         survival = self._survival
         if self._finds_faults and suspects.may_have_faults:
             self._add_faults(scenario, preview)
-            suspects.know(Faults(*self._failovers.reported))
+            suspects.know(self.known)
         drafts, violations = self._replay(scenario) if preview is None else (self._adopt(preview), preview.violations)
         suspects.confirm(scenario, violations, survival.undecided)
 
@@ -444,9 +443,9 @@ class Failures:
         return drafts, violations
 
     @property
-    def looping(self) -> frozenset[str]:
-        """Return the connections of the loops that have a finding."""
-        return self._failovers.reported[0]
+    def known(self) -> Faults:
+        """Return the loops and duplicates that have a finding."""
+        return self._failovers.known
 
     def find_all_faults(self, *, with_single_moves: bool) -> None:
         """Search normal operation, and then run every check under one limit. Raises `TooLarge` or `ReplayError`."""

@@ -10,16 +10,16 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import NamedTuple
 
-from momlint.analysers.bridged.failure_search.queries import Faults
 from momlint.analysers.bridged.failure_search.smt_goals import Violations
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
+from momlint.analysers.bridged.search.known_faults import Faults
 from momlint.analysers.bridged.solver.cross_check import Queries
 from momlint.analysers.ledger import Ledger
 from momlint.findings import Draft
 
 
 class FaultPreview(NamedTuple):
-    """The loops and duplicates of a scenario, with the connections that were known `before` and `after` the search."""
+    """The loops and duplicates of a scenario, with the faults that were known `before` and `after` the search."""
 
     drafts: list[Draft]
     before: Faults
@@ -28,10 +28,9 @@ class FaultPreview(NamedTuple):
 
     def drafts_given(self, known: Faults) -> list[Draft] | None:
         """Return the findings if the `known` faults are reported, or None if these cover only a part of them."""
-        found, since = _added(self.before, self.after), _added(self.before, known)
-        if found.isdisjoint(since):
+        if not self.after.without(self.before).overlaps(known.without(self.before)):
             return self.drafts
-        is_covered = self.after.looping <= known.looping and self.after.duplicating <= known.duplicating
+        is_covered = not any(self.after.without(known))
         return [] if is_covered or not self.drafts else None
 
 
@@ -57,7 +56,3 @@ def counting_apart(outcomes: Outcomes) -> Iterator[Queries]:
             yield outcomes.queries
     finally:
         outcomes.queries = totals
-
-
-def _added(before: Faults, after: Faults) -> frozenset[str]:
-    return (after.looping - before.looping) | (after.duplicating - before.duplicating)

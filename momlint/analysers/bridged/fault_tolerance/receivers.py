@@ -22,7 +22,7 @@ def distinct_receivers(net: BridgedNetwork, pruner: Pruner) -> set[int]:
         traits: Hashable = leaf
         if leaf not in topology.takeover:
             of_links = tuple(link_sets[arc.link] for arc in pruner.rim.arcs_of(leaf))
-            traits = pruner.rim.role_with_clients(leaf), broker_sets[leaf], of_links
+            traits = pruner.rim.role_in_entries(leaf), broker_sets[leaf], of_links
         first_twins.setdefault(traits, leaf)
     return set(first_twins.values())
 

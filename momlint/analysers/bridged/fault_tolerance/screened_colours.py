@@ -12,13 +12,14 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from momlint.analysers.bridged.failure_search.ahead import screen_ahead
-from momlint.analysers.bridged.failure_search.queries import Faults, SuspectCriteria, are_cheaper_to_replay
+from momlint.analysers.bridged.failure_search.queries import SuspectCriteria, are_cheaper_to_replay
 from momlint.analysers.bridged.failure_search.screening import ScreeningSpread
 from momlint.analysers.bridged.fault_tolerance.levels import under_failures
 from momlint.analysers.bridged.fault_tolerance.survival import Survival
 from momlint.analysers.bridged.model.requirements import Requirement
 from momlint.analysers.bridged.model.scenarios import Scenario
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
+from momlint.analysers.bridged.search.known_faults import Faults
 from momlint.base.phrasing import phrase
 from momlint.findings.verdict import Property, Trusted
 from momlint.model.topology.resolved import Group, Tolerate

@@ -8,13 +8,16 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Set
 from dataclasses import replace
+from itertools import islice
 
 from momlint.analysers.bridged.loops.advice import Paths
 from momlint.analysers.bridged.loops.anchors import Duplicate
+from momlint.analysers.bridged.matching.patterns import Tokens
 from momlint.analysers.bridged.model.form import BridgedNetwork
 from momlint.analysers.bridged.propagation.outcomes import AnalysedClass, Outcomes
 from momlint.analysers.bridged.search.classes import Rewritten, Step
-from momlint.analysers.bridged.search.subscribers import repeated_example
+from momlint.analysers.bridged.search.known_faults import Faults
+from momlint.analysers.bridged.search.subscribers import endless_entries, refused_examples, repeated_example
 
 
 def connections_of(net: BridgedNetwork, steps: Iterable[Step]) -> list[str]:
@@ -61,13 +64,34 @@ def duplicates_of(outcomes: Outcomes, analysed: AnalysedClass) -> Iterator[tuple
             continue
         example = repeated_example(outcomes.classes, analysed.topic_class, *spot)
         if example is not None:
-            shown = (
-                analysed
-                if example == analysed.topic_class.example
-                else analysed._replace(topic_class=replace(analysed.topic_class, example=example))
-            )
-            duplicate = Duplicate(shown, spot)
+            duplicate = Duplicate(_with_example(analysed, example), spot)
             yield duplicate, copies, differing_connections(net, duplicate.ways)
+
+
+def new_duplicates(
+    outcomes: Outcomes, analysed: AnalysedClass, known: Faults
+) -> Iterator[tuple[Duplicate, int, list[str]]]:
+    """Like `duplicates_of`, without those that are `known`. One over a reported connection shows its further entry."""
+    settled = settled_entries(outcomes, analysed, known)
+    for duplicate, copies, differing in duplicates_of(outcomes, analysed):
+        if known.looping.isdisjoint(differing) and known.duplicating.isdisjoint(differing):
+            yield duplicate, copies, differing
+        elif known.refused.isdisjoint(differing):
+            further = refused_examples(outcomes.classes, analysed.topic_class, *duplicate.spot, settled)
+            for _, example in islice(further, 1):
+                yield duplicate._replace(analysed=_with_example(analysed, example)), copies, differing
+
+
+def _with_example(analysed: AnalysedClass, example: Tokens) -> AnalysedClass:
+    if example == analysed.topic_class.example:
+        return analysed
+    return analysed._replace(topic_class=replace(analysed.topic_class, example=example))
+
+
+def settled_entries(outcomes: Outcomes, analysed: AnalysedClass, known: Faults) -> frozenset[str]:
+    """Return the entries that need no finding about a duplicate of a class: those with one, and those it floods."""
+    flooded = endless_entries(outcomes.classes, *analysed)
+    return known.duplicated_entries | flooded if flooded else known.duplicated_entries
 
 
 def differing_connections(net: BridgedNetwork, paths: Paths) -> list[str]:

@@ -2,6 +2,9 @@
 
 Cycles or duplicates that share a connection count as one cause. The finding shows the shortest of them, and an
 `Adviser` adds the help line and the fix. A loop that the user has accepted stands for no other (see `accepted_loops`).
+
+Each finding names the entries of ``topics`` whose subscribers get its copies. An earlier finding covers a fault over
+its connections only if that fault affects no further entry (see `known_faults`).
 """
 
 from __future__ import annotations
@@ -9,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence, Set
 from dataclasses import replace
 from functools import cached_property, partial
-from itertools import pairwise
+from itertools import islice, pairwise
 from typing import Final, Protocol
 
 from momlint.analysers.bridged.loops.advice import ForwardingFault, Paths
@@ -17,8 +20,8 @@ from momlint.analysers.bridged.loops.anchors import AnchorTrials, Duplicate, anc
 from momlint.analysers.bridged.loops.causes import (
     connections_of,
     duplicate_paths,
-    duplicates_of,
     loop_or_duplicate,
+    new_duplicates,
     with_substitutes,
 )
 from momlint.analysers.bridged.loops.renamed_duplicates import renamed_duplicates
@@ -30,7 +33,8 @@ from momlint.analysers.bridged.propagation.accepted_loops import faults_on
 from momlint.analysers.bridged.propagation.outcomes import AnalysedClass, Outcomes
 from momlint.analysers.bridged.search.classes import Step
 from momlint.analysers.bridged.search.graph import Guards
-from momlint.analysers.bridged.search.subscribers import refusing_entries
+from momlint.analysers.bridged.search.known_faults import Faults
+from momlint.analysers.bridged.search.subscribers import endless_entries, refusing_entries
 from momlint.base.clock import with_timer_paused
 from momlint.base.phrasing import arrow, counted, listed, phrase
 from momlint.findings import Draft, Place, RelatedDraft, Witness
@@ -93,7 +97,11 @@ def _order(net: BridgedNetwork, step: Step) -> tuple[int, int]:
 class _Cycle:
     """A cycle of one topic class. `steps` starts at the broker that is declared first."""
 
-    def __init__(self, outcomes: Outcomes, analysed: AnalysedClass, steps: Sequence[Step]) -> None:
+    def __init__(
+        self, outcomes: Outcomes, analysed: AnalysedClass, steps: Sequence[Step], entries: frozenset[str] = frozenset()
+    ) -> None:
+        #: The entries that get endless copies of its class.
+        self.entries = entries
         self.net = outcomes.net
         arcs = self.net.arcs
         first = min(range(len(steps)), key=lambda number: arcs[steps[number].arc].tail)
@@ -181,35 +189,71 @@ def _grouped(cycles: Sequence[_Cycle]) -> list[list[_Cycle]]:
     return list(by_root.values())
 
 
-def loops(outcomes: Outcomes, adviser: Adviser, reported: Set[str] = frozenset()) -> tuple[list[Draft], set[str]]:
-    """Return the MOM801 and MOM807 findings, and the connections that are part of a loop.
-
-    Cycles over the connections in `reported` give no finding. Both sets hold an accepted cycle by its key, and not by
-    its connections, so that later searches skip only that cycle.
-    """
-    endless = [
-        _Cycle(outcomes, analysed, steps) for analysed in outcomes.analysed for steps in analysed.class_outcome.cycles
-    ]
-    growing = [
-        _Cycle(outcomes, analysed, analysed.class_outcome.growth)
-        for analysed in outcomes.analysed
-        if analysed.class_outcome.growth
-    ]
-    accepted_growing, growing = _without_accepted(outcomes, growing, reported)
-    accepted_endless, endless = _without_accepted(outcomes, endless, reported)
-    looping = {connection for cycle in (*endless, *growing) for connection in cycle.connections}
+def loops(outcomes: Outcomes, adviser: Adviser, known: Faults) -> tuple[list[Draft], Faults]:
+    """Return the MOM801 and MOM807 findings that the `known` faults do not cover, and all the faults known then."""
+    endless, growing = [], []
+    for analysed in outcomes.analysed:
+        outcome = analysed.class_outcome
+        if outcome.cycles or outcome.growth:
+            entries = endless_entries(outcomes.classes, *analysed)
+            endless += [_Cycle(outcomes, analysed, steps, entries) for steps in outcome.cycles]
+            if outcome.growth:
+                growing.append(_Cycle(outcomes, analysed, outcome.growth, entries))
+    drafts, looping = _loop_findings(outcomes, adviser, endless, growing, known.looping)
+    shown = known.endless_entries | _entries_of(drafts)
+    # A growing loop covers an endless one over its connections, so each kind gets a pass of its own.
+    for hidden_endless, hidden_growing in (([], growing), (endless, [])):
+        further, _ = _loop_findings(
+            outcomes,
+            adviser,
+            [cycle for cycle in hidden_endless if not cycle.entries <= shown],
+            [cycle for cycle in hidden_growing if not cycle.entries <= shown],
+            known.refused,
+        )
+        drafts += further
+        shown |= _entries_of(further)
     if outcomes.accepted_loops is None:
         arcs = (arc for analysed in outcomes.analysed for arc in analysed.class_outcome.looping)
         looping.update(outcomes.net.arcs[arc].connection for arc in arcs)
+    return drafts, known.joined(Faults(looping=frozenset(looping), endless_entries=shown))
+
+
+def _entries_of(drafts: Iterable[Draft]) -> frozenset[str]:
+    return frozenset[str]().union(*(draft.repeated for draft in drafts))
+
+
+def _with_entries(drafts: Sequence[Draft], entries: Iterable[str]) -> list[Draft]:
+    """Return some findings, of which the last also names the `entries` that none of them names."""
+    if not drafts:
+        return []
+    *others, last = drafts
+    return [*others, replace(last, repeated=last.repeated | (frozenset(entries) - _entries_of(others)))]
+
+
+def _loop_findings(
+    outcomes: Outcomes, adviser: Adviser, endless: list[_Cycle], growing: list[_Cycle], reported: Set[str]
+) -> tuple[list[Draft], set[str]]:
+    """Return the findings about some cycles, and their connections. Those over a `reported` one give no finding.
+
+    Both sets hold an accepted cycle by its key, and not by its connections, so that later searches skip only it.
+    """
+    accepted_growing, growing = _without_accepted(outcomes, growing, reported)
+    accepted_endless, endless = _without_accepted(outcomes, endless, reported)
+    looping = {connection for cycle in (*endless, *growing) for connection in cycle.connections}
     looping.update(cycle.key for group in (*accepted_growing, *accepted_endless) for cycle in group)
 
     endless = [cycle for cycle in endless if reported.isdisjoint(cycle.connections)]
     growing = [cycle for cycle in growing if reported.isdisjoint(cycle.connections)]
     growing_connections = {connection for cycle in growing for connection in cycle.connections}
     other_groups = [group for group in _grouped(endless) if growing_connections.isdisjoint(group[0].connections)]
-    drafts = [*map(_growth, accepted_growing), *within_limit(outcomes.net, _grouped(growing), _growth)]
-    describe = partial(_loop, outcomes, adviser)
-    drafts += [*map(describe, accepted_endless), *within_limit(outcomes.net, other_groups, describe)]
+    drafts: list[Draft] = []
+    for accepted_groups, groups, describe in (
+        (accepted_growing, _grouped(growing), _growth),
+        (accepted_endless, other_groups, partial(_loop, outcomes, adviser)),
+    ):
+        drafts += map(describe, accepted_groups)
+        entries = _entries_of_cycles(cycle for group in groups for cycle in group)
+        drafts += _with_entries([*within_limit(outcomes.net, groups, describe)], entries)
     return drafts, looping
 
 
@@ -248,6 +292,10 @@ def _without_accepted(
     return accepted_groups, remaining
 
 
+def _entries_of_cycles(cycles: Iterable[_Cycle]) -> frozenset[str]:
+    return frozenset[str]().union(*{cycle.entries for cycle in cycles})
+
+
 def _faults_of(group: Sequence[_Cycle]) -> list[RouteSet]:
     """Return the faults of some cycles, each once."""
     distinct = {fault[:3]: fault for cycle in group for fault in cycle.faults}
@@ -270,6 +318,7 @@ def _loop(outcomes: Outcomes, adviser: Adviser, group: Sequence[_Cycle]) -> Draf
         label=f"`{tail}` forwards them to `{head}`",
         data={"topic": cycle.topic, "broker": tail, "to": head},
         faults=_faults_of(group),
+        repeated=_entries_of_cycles(group),
     )
     if cycle.lacks_split_horizon:
         return replace(draft, help=_SPLIT_HORIZON_HELP)
@@ -298,6 +347,7 @@ def _growth(group: Sequence[_Cycle]) -> Draft:
         label="remaps the topic on every pass",
         data={"broker": cycle.names[0]},
         faults=_faults_of(group),
+        repeated=_entries_of_cycles(group),
     )
 
 
@@ -406,21 +456,16 @@ def _is_queue_federation(cycle: _Cycle) -> bool:
     return cycle.net.language.facts.has_exchanges and cycle.topic.startswith(DEFAULT_EXCHANGE)
 
 
-def duplicates(
-    outcomes: Outcomes, adviser: Adviser, reported: Set[str], looping: Set[str] = frozenset()
-) -> tuple[list[Draft], set[str]]:
-    """Return the MOM804 findings for duplicate delivery, and the connections involved.
+def duplicates(outcomes: Outcomes, adviser: Adviser, known: Faults) -> tuple[list[Draft], Faults]:
+    """Return the MOM804 findings that the `known` faults do not cover, and all the faults known then.
 
-    Paths that diverge over the same connections share a finding. Skip those over the `reported` connections.
-    The finding of a loop covers those over its `looping` connections, unless they fail an entry by themselves.
+    Paths that diverge over the same connections share a finding.
     """
+    reported = known.looping | known.duplicating
     causes: list[tuple[list[str], tuple[object, ...], Duplicate, int]] = []
     groups = _Groups()
     for analysed in outcomes.analysed:
-        for duplicate, copies, differing in duplicates_of(outcomes, analysed):
-            is_covered = not looping.isdisjoint(differing) and not _fails_without_loop(outcomes, duplicate)
-            if is_covered or not reported.isdisjoint(differing):
-                continue
+        for duplicate, copies, differing in new_duplicates(outcomes, analysed, known):
             groups.join(differing)
             rank = sum(map(len, duplicate.ways)), analysed.topic_class.origin, duplicate.spot[0]
             causes.append((differing, rank, duplicate, copies))
@@ -429,32 +474,35 @@ def duplicates(
         by_root.setdefault(groups.root(differing[0]), []).append((duplicate, copies))
     trials = AnchorTrials(outcomes)
     involved = {connection for differing, *_ in causes for connection in differing}
-    renamed = renamed_duplicates(outcomes, {*reported, *looping, *involved})
+    renamed = renamed_duplicates(outcomes, known, involved)
 
     def describe(root: str) -> Draft:
         group = by_root[root]
         draft, anchor = _duplicate(outcomes, trials, group)
         copy_paths = group[0][0].ways
         own = {name for name in involved if groups.root(name) == root}
-        draft = replace(draft, duplicated=draft.duplicated.union(*(renamed.entries.get(name, ()) for name in own)))
+        draft = replace(draft, repeated=draft.repeated.union(*(renamed.entries.get(name, ()) for name in own)))
         connections = with_substitutes(outcomes.net, own)
-        remaining = partial(duplicate_paths, outcomes, connections, {*reported, *looping} - own)
+        remaining = partial(duplicate_paths, outcomes, connections, reported - own)
         fault = ForwardingFault(
             copy_paths, anchor, [duplicate.analysed.topic_class for duplicate, _ in group], remaining
         )
         return draft if _is_same_path(copy_paths) else adviser.advise(draft, fault)
 
     drafts = [*within_limit(outcomes.net, by_root, describe)]
-    return [*drafts, *renamed.drafts], involved | renamed.involved
+    omitted = [duplicate for group in islice(by_root.values(), len(drafts), None) for duplicate, _ in group]
+    drafts = _with_entries(drafts, _refusing_entries(outcomes, omitted))
+    drafts = _with_entries([*drafts, *renamed.drafts], set[str]().union(*renamed.entries.values()))
+    found = Faults(duplicating=frozenset(involved | renamed.involved), duplicated_entries=_entries_of(drafts))
+    return drafts, known.joined(found)
 
 
-def _fails_without_loop(outcomes: Outcomes, duplicate: Duplicate) -> bool:
-    """Return whether an entry of ``topics`` refuses a second copy of topics that do not loop."""
-    analysed = duplicate.analysed
-    if analysed.class_outcome.cycles or analysed.class_outcome.growth:
-        return False
-    entries = refusing_entries(outcomes.classes, analysed.topic_class, *duplicate.spot, frozenset())
-    return next(entries, None) is not None
+def _refusing_entries(outcomes: Outcomes, duplicates: Iterable[Duplicate]) -> frozenset[str]:
+    """Return the entries whose subscribers refuse one of some duplicates."""
+    entries: set[str] = set()
+    for analysed, spot in duplicates:
+        entries.update(refusing_entries(outcomes.classes, analysed.topic_class, *spot, entries))
+    return frozenset(entries)
 
 
 def _is_forest(net: BridgedNetwork) -> bool:
@@ -485,9 +533,7 @@ def _duplicate(outcomes: Outcomes, trials: AnchorTrials, group: Sequence[tuple[D
             seen.add(place_of(net, step))
             related.append(RelatedDraft(place_of(net, step), "another copy arrives over this link"))
     faults: dict[object, RouteSet] = {}
-    duplicated: set[str] = set()
     for other, _ in group:
-        duplicated.update(refusing_entries(outcomes.classes, other.analysed.topic_class, *other.spot, duplicated))
         steps = [*set(other.ways[0]).symmetric_difference(other.ways[1])]
         faults.update((fault[:3], fault) for fault in faults_on(outcomes.classes, other.analysed.topic_class, steps))
     draft = Draft(
@@ -506,7 +552,7 @@ def _duplicate(outcomes: Outcomes, trials: AnchorTrials, group: Sequence[tuple[D
         label="one copy crosses this link",
         data={"topic": topic, "broker": broker, "copies": copies},
         faults=[*faults.values()],
-        duplicated=frozenset(duplicated),
+        repeated=_refusing_entries(outcomes, (other for other, _ in group)),
     )
     return draft, last
 

@@ -11,11 +11,12 @@ from collections.abc import Mapping, Set
 from functools import partial
 from typing import NamedTuple
 
-from momlint.analysers.bridged.loops.causes import differing_connections
+from momlint.analysers.bridged.loops.causes import differing_connections, settled_entries
 from momlint.analysers.bridged.model.finding_limits import within_limit
 from momlint.analysers.bridged.model.form import BridgedNetwork
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.search.graph import RenamedCopies
+from momlint.analysers.bridged.search.known_faults import Faults
 from momlint.analysers.bridged.search.topic_class import Rewritten
 from momlint.base.phrasing import arrow, counted, listed, phrase
 from momlint.findings import Draft, RelatedDraft, Witness
@@ -37,19 +38,25 @@ class RenamedDuplicates(NamedTuple):
     entries: Mapping[str, set[str]]
 
 
-def renamed_duplicates(outcomes: Outcomes, reported: Set[str]) -> RenamedDuplicates:
-    """Return the findings. Skip the paths that differ in a `reported` connection."""
-    net = outcomes.net
+def renamed_duplicates(outcomes: Outcomes, known: Faults, covered: Set[str]) -> RenamedDuplicates:
+    """Return the findings that the `known` faults do not cover. The caller has one for each `covered` connection."""
+    net, reported = outcomes.net, known.looping | known.duplicating
     duplicates = []
-    for topic_class, outcome in outcomes.analysed:
-        duplicates += [_Duplicate(topic_class.origin, renamed) for renamed in outcome.renamed_copies]
+    for analysed in outcomes.analysed:
+        outcome = analysed.class_outcome
+        settled = settled_entries(outcomes, analysed, known) if outcome.renamed_copies else frozenset()
+        for renamed in outcome.renamed_copies:
+            differing = differing_connections(net, renamed.ways)
+            is_covered = bool(outcome.cycles or outcome.growth) or not reported.isdisjoint(differing)
+            if known.refused.isdisjoint(differing) and not (is_covered and renamed.subscriber.requirement in settled):
+                duplicates.append(_Duplicate(analysed.topic_class.origin, renamed))
     shown, involved = [], set[str]()
     entries: dict[str, set[str]] = defaultdict(set)
     for duplicate in sorted(duplicates, key=_rank):
         differing = differing_connections(net, duplicate.renamed.ways)
         for connection in differing:
             entries[connection].add(duplicate.renamed.subscriber.requirement or "")
-        if reported.isdisjoint(differing):
+        if covered.isdisjoint(differing):
             if involved.isdisjoint(differing):
                 shown.append(duplicate)
             involved.update(differing)
@@ -89,5 +96,5 @@ def _draft(net: BridgedNetwork, entries: Mapping[str, set[str]], duplicate: _Dup
         related=tuple(related),
         label="reads each copy",
         data={"topic": topic, "broker": broker, "copies": copies},
-        duplicated=frozenset().union(*(entries[connection] for connection in differing_connections(net, ways))),
+        repeated=frozenset().union(*(entries[connection] for connection in differing_connections(net, ways))),
     )

@@ -142,7 +142,6 @@ class BridgedNetwork:
     - `homes`: each floating node that a failure has moved, with the broker that it is now part of.
     - `has_failure`: whether anything has failed, which decides the latency budget that applies.
     - `entry_subscribers`: the further subscribers whose copies are counted (see `needs.entry_subscribers`).
-    - `counted_entries`: if set, only the subscribers with one of these `Need.requirement` keys refuse a second copy.
     - `joined_prefixes`: see `wide_subscriptions`. It is empty if no subscriber can read a message under two names.
     """
 
@@ -163,7 +162,6 @@ class BridgedNetwork:
     has_failure: bool = False
     variants: Mapping[int, Mapping[int | None, _Varying]] = field(default_factory=dict)
     entry_subscribers: tuple[Need, ...] = ()
-    counted_entries: frozenset[str] | None = None
     joined_prefixes: tuple[tuple[int, Tokens], ...] = ()
     filter_lists: FilterLists = field(default_factory=FilterLists, compare=False, repr=False)
 
@@ -402,9 +400,10 @@ class BridgedNetwork:
         """Return whether a subscriber at `broker` is checked for duplicates. An external broker must declare it."""
         return not (self.topology.brokers[broker].external and self.subscriptions_unknown(broker))
 
-    def counts_copies(self, need: Need) -> bool:
-        """Return whether this search looks for duplicates at a subscriber."""
-        return self.counted_entries is None or need.requirement in self.counted_entries
+    @cached_property
+    def has_stated_subscribers(self) -> bool:
+        """Return whether an entry of ``topics`` or an item of ``subscriptions`` states a subscriber."""
+        return any(need.requirement is not None for need in (*self.wanted, *self.entry_subscribers))
 
     @cached_property
     def _has_only_local_subscriptions(self) -> bool:

@@ -271,8 +271,13 @@ class Leaves:
         published = tuple([need_traits(need) for need in net.published_at.get(broker, ())])
         places = Numbering[Hashable]()  # The needs with one place are one subscription.
         subscriptions = (*net.wanted_at.get(broker, ()), *net.entry_subscribers_at.get(broker, ()))
-        wanted = tuple([(need_traits(need), places[need.place], net.counts_copies(need)) for need in subscriptions])
+        wanted = tuple([(need_traits(need), places[need.place]) for need in subscriptions])
         return self.role(broker, is_anonymous=is_anonymous), published, wanted
+
+    def role_in_entries(self, broker: int) -> Hashable:
+        """Return `role_with_clients` with the entry of each subscription."""
+        subscriptions = (*self._net.wanted_at.get(broker, ()), *self._net.entry_subscribers_at.get(broker, ()))
+        return self.role_with_clients(broker), tuple(need.requirement for need in subscriptions)
 
     def twins(
         self, brokers: Iterable[int], prefix_at: Callable[[int], Tokens], *, publishing: bool, is_timed: bool = False

@@ -318,11 +318,6 @@ def movable_brokers(net: BridgedNetwork) -> set[int]:
     return {end for link in net.topology.links for end, _ in link.alternatives} | net.membership.moving
 
 
-def may_reroute(net: BridgedNetwork) -> bool:
-    """Return whether a failure can move messages to another link or broker."""
-    return bool(net.has_once or movable_brokers(net) or net.topology.takeover)
-
-
 def _islands(net: BridgedNetwork, arcs: Iterable[Arc]) -> list[int]:
     """Return a number for each broker, which is equal for those that share a process or that some arcs connect."""
     owners, hosts = net.owners, [broker.host or broker.id for broker in net.topology.brokers]

@@ -16,27 +16,30 @@ from momlint.analysers.bridged.solver.cross_check import CrossCheck
 def renamed_copies(
     classes: Classes, topic_class: TopicClass, outcome: ClassOutcome, cross_check: CrossCheck
 ) -> Iterator[RenamedCopies]:
-    """Yield the first subscriber of each broker that reads a message under several names.
+    """Yield the first subscriber of each broker and entry that reads a message under several names.
 
-    Yield none if the class loops. Raises `TooLarge` or `ReplayError`.
+    Omit the names of a loop's later rounds (see `endless_entries`). Raises `TooLarge` or `ReplayError`.
     """
-    if outcome.cycles or outcome.growth:
-        return
     net = classes.net
     names_at: dict[int, list[Rewritten]] = {}
     for broker, name in dict.fromkeys([(topic_class.origin, Rewritten()), *outcome.arrivals]):
-        names_at.setdefault(broker, []).append(name)
+        if not outcome.is_from_later_round((broker, name)):
+            names_at.setdefault(broker, []).append(name)
     for broker, all_names in names_at.items():
         if len(all_names) < 2:
             continue
+        shown_entries = set()
         for need, example, names in shared_names(classes, topic_class, broker, all_names):
+            if need.requirement in shown_entries:
+                continue
             shown = replace(topic_class, example=example)
-            if not (net.has_choices or net.has_deduplication):
-                yield all_copies(shown, outcome, need, names)
-                break
-            if (copies := _in_one_run(net, shown, need, names, cross_check)) is not None:
+            if net.has_choices or net.has_deduplication:
+                copies = _in_one_run(net, shown, need, names, cross_check)
+            else:
+                copies = all_copies(shown, outcome, need, names)
+            if copies is not None:
+                shown_entries.add(need.requirement)
                 yield copies
-                break
 
 
 def _in_one_run(

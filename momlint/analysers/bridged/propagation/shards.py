@@ -14,16 +14,17 @@ from functools import cached_property, partial
 from itertools import chain
 from typing import NamedTuple, Protocol
 
-from momlint.analysers.bridged.matching.patterns import TooLarge, TopicSets
+from momlint.analysers.bridged.matching.patterns import Tokens, TooLarge, TopicSets
 from momlint.analysers.bridged.model.form import BridgedNetwork
 from momlint.analysers.bridged.model.ports import TopicFamily, renames
+from momlint.analysers.bridged.model.prefixes import PrefixIndex, prefix_of
 from momlint.analysers.bridged.propagation.coverage import CoverageSpread
 from momlint.analysers.bridged.propagation.renamed_copies import renamed_copies
 from momlint.analysers.bridged.propagation.topic_blocks import BlockSpread
 from momlint.analysers.bridged.search.classes import Classes, Rewritten, TooManyRounds, TopicClass
 from momlint.analysers.bridged.search.graph import MAX_STATES, ClassOutcome, Guards, compute_outcome
 from momlint.analysers.bridged.search.scope import FilterIndex
-from momlint.analysers.bridged.search.subscribers import repeated_example
+from momlint.analysers.bridged.search.subscribers import repeated_example, subscribers_in
 from momlint.analysers.bridged.search.topic_class import BrokerTopic
 from momlint.analysers.bridged.solver.cross_check import CrossCheck, Engines, Queries
 from momlint.base.clock import with_timer_paused
@@ -152,10 +153,10 @@ class Searcher:
             if not topic_class.steps[origin, Rewritten()]:
                 continue
             analysed = [self._analyse(topic_class, search.narrow, outcomes)]
-            if search.may_duplicate_in_trees(analysed[0]):
+            if (wider := search.wider_classes(analysed[0])) is not None:
                 result.widened += 1
-                parts = search.wide.split(origin, [topic_class.topics.rest()])
-                analysed = [self._analyse(part, search.wide, outcomes) for part in parts]
+                parts = wider.split(origin, [topic_class.topics.rest()])
+                analysed = [self._analyse(part, wider, outcomes) for part in parts]
             result.analysed += filter(_has_fault, analysed)
             yield
 
@@ -183,6 +184,7 @@ class _FamilySearch:
         self._sets = TopicSets(net.language)
         self._exits = {net.arcs[channel.arc].tail for channel in family.outward}
         self._trees_rename = renames(net, family.outward)
+        self._towards_subscribers: dict[tuple[int, ...], Classes | None] = {}
 
     @cached_property
     def wide(self) -> Classes:
@@ -205,13 +207,47 @@ class _FamilySearch:
     def _classes(self, scope: FilterIndex) -> Classes:
         return Classes(self._net, scope, self._sets, stops_at_loops=self._stops_at_loops, may_merge=True)
 
-    def may_duplicate_in_trees(self, analysed: AnalysedClass) -> bool:
+    def wider_classes(self, analysed: AnalysedClass) -> Classes | None:
+        """Return the classes that follow the copies of a narrow class into the trees, or None if they show no more."""
+        if self._net.asks or not self._exits:
+            return None
+        if self._may_duplicate_in_trees(analysed):
+            return self.wide
+        outcome = analysed.class_outcome
+        repeated = [*outcome.endless, *(spot for spot, count in _copies(analysed).items() if count > 1)]
+        if outcome.growth or any(broker in self._exits for broker, _ in repeated):
+            return self._towards_readers(analysed.topic_class.topics.beginning)
+        return None
+
+    @cached_property
+    def _subscribers(self) -> tuple[list[set[int]], PrefixIndex]:
+        """Return the brokers that subscribe to each prefix, and an index of those prefixes."""
+        keeps_names = not renames(self._net, self._family.channels)
+        brokers: dict[Tokens, set[int]] = defaultdict(set)
+        for need in subscribers_in(self._net, self._family):
+            brokers[prefix_of(need.pattern) if keeps_names else ()].add(need.broker)
+        return [*brokers.values()], PrefixIndex(brokers)
+
+    def _towards_readers(self, prefix: Tokens) -> Classes | None:
+        """Return the classes that enter only the trees with a stated subscriber of a prefix, if there are any."""
+        brokers, index = self._subscribers
+        key = tuple(index.along(prefix))
+        if key not in self._towards_subscribers:
+            family, readers = self._family, set[int]().union(*(brokers[number] for number in key))
+            ports, outward = set(), []
+            for channel in family.outward:  # The leaves come first.
+                if channel.head in ports or self._net.arcs[channel.arc].head in readers:
+                    ports.add(channel.tail)
+                    outward.append(channel)
+            scope = FilterIndex.of(self._net, [*family.core, *family.inward, *outward], family.longest_path)
+            self._towards_subscribers[key] = self._classes(scope) if outward else None
+        return self._towards_subscribers[key]
+
+    def _may_duplicate_in_trees(self, analysed: AnalysedClass) -> bool:
         """Return whether the trees may have a duplicate that the narrow search does not report.
 
         That needs two copies at a tree's root, which either has no duplicate or has them under different topics.
         """
-        if self._net.asks or not self._exits:
-            return False
         names: dict[int, int] = defaultdict(int)
         for (broker, topic), count in _copies(analysed).items():
             if broker in self._exits:

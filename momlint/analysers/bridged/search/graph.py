@@ -83,7 +83,7 @@ class ClassOutcome(CopyCounts):
       fields are then incomplete.
     - `ended_cycles`: the cycles that end because a ``deduplicated`` link drops the returning copy.
     - `cut_off`: the spots to which links lead, but only for a copy that is dropped in every order.
-    - `renamed_copies`: at most one such duplicate for each broker. Only the search for faults fills it in.
+    - `renamed_copies`: at most one such duplicate for each broker and entry. Only the search for faults has them.
     """
 
     growth: tuple[Step, ...] = ()
@@ -100,6 +100,13 @@ class ClassOutcome(CopyCounts):
         for broker, topic in (*self.arrivals, *self.endless):
             topics.setdefault(broker, []).append(topic)
         return topics
+
+    def is_from_later_round(self, spot: BrokerTopic) -> bool:
+        """Return whether the first copy at a spot has crossed a link twice, in a loop that renames it."""
+        if not self.growth or spot not in self.ways:
+            return False
+        path = self.ways[spot][0]
+        return len({step.arc for step in path}) < len(path)
 
 
 def compute_outcome(

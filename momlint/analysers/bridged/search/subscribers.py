@@ -2,11 +2,13 @@
 
 A declared subscriber counts the copies that match its subscription, under any name. For example, ``*orders`` reads
 ``north.orders`` and ``west.north.orders``, which are one message. It accepts them if its entry has ``duplicates:
-allow``. Where the subscribers are unknown or only implied, the copies of each name count separately.
+allow``. Where the subscribers are unknown or only implied, the copies of each name count separately. No subscriber
+accepts the endless copies of a loop.
 """
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Sequence, Set
 from dataclasses import replace
 from itertools import combinations
@@ -14,6 +16,8 @@ from typing import NamedTuple
 
 from momlint.analysers.bridged.matching.patterns import Constrained, Constraint, Pattern, Tokens, TopicSets, whole
 from momlint.analysers.bridged.model.form import Arc, ArcFilter, BridgedNetwork, Need
+from momlint.analysers.bridged.model.ports import TopicFamily
+from momlint.analysers.bridged.model.prefixes import overlap, prefix_after, prefix_of
 from momlint.analysers.bridged.search.classes import Classes
 from momlint.analysers.bridged.search.graph import ClassOutcome, RenamedCopies
 from momlint.analysers.bridged.search.states import Path
@@ -44,11 +48,66 @@ def refusing_entries(
     classes: Classes, topic_class: TopicClass, broker: int, topic: Rewritten, known: Set[str]
 ) -> Iterator[str]:
     """Yield the `Need.requirement` of each stated subscriber that refuses a second copy. Skip the `known` ones."""
+    return (key for key, _ in refused_examples(classes, topic_class, broker, topic, known))
+
+
+def refused_examples(
+    classes: Classes, topic_class: TopicClass, broker: int, topic: Rewritten, known: Set[str]
+) -> Iterator[tuple[str, Tokens]]:
+    """Yield each of the `refusing_entries` with a topic of the class that it refuses."""
     needs = _subscribers(classes, topic_class, broker, topic)
     for need, _, conditions in _refusals(classes.net, broker, needs, [topic]):
         key = need.requirement
-        if key is not None and key not in known and _example(classes, topic_class, conditions) is not None:
+        if key is not None and key not in known and (example := _example(classes, topic_class, conditions)) is not None:
+            yield key, example
+
+
+def reading_entries(
+    classes: Classes, topic_class: TopicClass, broker: int, topic: Rewritten, known: Set[str]
+) -> Iterator[str]:
+    """Like `refusing_entries`, for each stated subscriber that reads a class under a name."""
+    for need in _subscribers(classes, topic_class, broker, topic):
+        key = need.requirement
+        if key is None or key in known:
+            continue
+        if _example(classes, topic_class, _conditions(need, topic)) is not None:
             yield key
+
+
+def endless_entries(classes: Classes, topic_class: TopicClass, outcome: ClassOutcome) -> frozenset[str]:
+    """Return the `Need.requirement` of each stated subscriber to which a loop brings one message again and again.
+
+    If each round renames the message, the subscriber must read it under several names, one of them from a later round.
+    """
+    if not classes.net.has_stated_subscribers:
+        return frozenset()
+    entries: set[str] = set()
+    for spot in outcome.endless:
+        entries.update(reading_entries(classes, topic_class, *spot, entries))
+    if outcome.growth:
+        names_read: Counter[tuple[int, str]] = Counter()
+        later_rounds = set()
+        for spot in dict.fromkeys([(topic_class.origin, Rewritten()), *outcome.arrivals, *topic_class.deep]):
+            readers = {(spot[0], key) for key in reading_entries(classes, topic_class, *spot, entries)}
+            names_read.update(readers)
+            if spot in topic_class.deep or outcome.is_from_later_round(spot):
+                later_rounds |= readers
+        entries.update(key for broker, key in later_rounds if names_read[broker, key] > 1)
+    return frozenset(entries)
+
+
+def subscribers_in(net: BridgedNetwork, family: TopicFamily) -> Iterator[Need]:
+    """Yield each stated subscriber that may read a topic of a family, as far as the prefixes tell."""
+    if not net.has_stated_subscribers:
+        return
+    arriving: dict[tuple[int, Tokens], None] = {}
+    for channel in family.channels:
+        arc = net.arcs[channel.arc]
+        arriving.update(((arc.head, prefix_after(arc.entries[entry])), None) for entry in channel.entries)
+    for broker, prefix in arriving:
+        for need in (*net.wanted_index.along(broker, prefix), *net.entry_subscribers_at.get(broker, ())):
+            if need.requirement is not None and overlap(prefix_of(need.pattern), prefix):
+                yield need
 
 
 def is_duplicate(net: BridgedNetwork, sets: TopicSets, broker: int, name: Tokens) -> bool:
@@ -115,7 +174,7 @@ def _refusing(
     checks_implied = net.may_have_duplicates(broker)
     if checks_implied and net.subscriptions_unknown(broker):
         needs = [Need(broker, None, "", net.topology.place, is_implied=True), *needs]
-    for need in filter(net.counts_copies, needs):
+    for need in needs:
         if need.needs_one_copy:
             yield need, ()
         elif need.is_implied and checks_implied:
@@ -134,7 +193,7 @@ def shared_names(
     """Yield each subscriber that matches a topic of a class under several `names`, with the topic and the names."""
     matching: dict[Need, list[tuple[Need, Rewritten]]] = {}
     for name in names:
-        for need in filter(classes.net.counts_copies, dict.fromkeys(_subscribers(classes, topic_class, broker, name))):
+        for need in dict.fromkeys(_subscribers(classes, topic_class, broker, name)):
             if need.needs_one_copy and classes.share(topic_class, name, need.pattern) is not False:
                 matching.setdefault(_subscriber_of(need), []).append((need, name))
     for subscriber, candidates in matching.items():

@@ -11,11 +11,12 @@
     >>> durability.ledger().violates("orders", "MOM820")
     True
 
-Three searches run in turn, each under its own time limit:
+Four searches run in turn, each under its own time limit:
 
 1. `empty_standbys` asks whether a failover target holds the messages from before the failover.
 2. `losses_in_outages` takes down each link of a route. With ``max_outage``, `max_outage` also adds up the backlogs.
-3. `losses_in_restarts` restarts the brokers that store the messages.
+3. If messages loop, `floods` finds the routes that share a bounded queue with them.
+4. `losses_in_restarts` restarts the brokers that store the messages.
 """
 
 from __future__ import annotations
@@ -69,8 +70,10 @@ def check_durability(context: BridgedContext, loops: Loops, deliveries: Deliveri
         conclusions += context.run(phrase("empty-standby-check"), empty_standbys(context, deliveries.verdict), durable)
     if durable:
         standby_routes = [routes.group for routes in conclusions.of(_StandbyRoutes)]
-        outages = losses_in_outages(context, standby_routes, has_loop=bool(loops.looping))
+        outages = losses_in_outages(context, standby_routes, has_loop=bool(loops.faults.looping))
         conclusions += context.run(phrase("durability-check"), outages, durable)
+    if durable and loops.faults.looping:
+        conclusions += context.run(phrase("durability-check"), _flooded_queues(context), durable)
     if restarting:
         conclusions += context.finish(losses_in_restarts(context, conclusions))
     return conclusions
@@ -152,6 +155,14 @@ def _has_standby_queues(context: BridgedContext) -> bool:
 
 
 # Outages
+
+
+def _flooded_queues(context: BridgedContext) -> Iterator[Conclusion]:
+    from momlint.analysers.bridged.stages.max_outage import queues_of
+    from momlint.analysers.bridged.storage.floods import flooded_entries
+
+    outcomes = context.outcomes
+    yield from flooded_entries(outcomes, outcomes.listed.durable, queues_of(context, outcomes.net))
 
 
 def losses_in_outages(

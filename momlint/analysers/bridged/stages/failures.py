@@ -68,7 +68,7 @@ def check_failures(
 ) -> FailureResults:
     """Check each scenario for new faults, and then the rules about ``failures`` itself."""
     topology, outcomes = context.topology, context.outcomes
-    conclusions, looping = Conclusions(), loops.looping
+    conclusions, looping = Conclusions(), loops.faults.looping
     has_scenarios = context.has_scenarios or any(link.alternatives for link in topology.links)
     # A replay needs only the first lost message.
     if has_scenarios and outcomes.finished and not (context.request.is_replay and deliveries.drafts):
@@ -102,14 +102,13 @@ def _search_scenarios(
     topology, ledger = context.topology, earlier.ledger_for_search()
     screened = ScreenedLevels(context.outcomes, deliveries.verdict, context.request.spread)
     conclusions: list[Conclusion] = []
-    looping, scenarios, drafts_by_level = loops.looping, 0, []
+    looping, scenarios, drafts_by_level = loops.faults.looping, 0, []
     for level in level_searches(context.outcomes, is_listed=deliveries.verdict is not None):
         failures = Failures(
             level.outcomes,
             deliveries.verdict,
             deliveries.drafts,
-            looping,
-            loops.duplicating,
+            loops.faults,
             topology=context.loaded.index,
             ledger=ledger,
             finds_faults=level.is_widest,
@@ -121,7 +120,7 @@ def _search_scenarios(
             ledger.add([undecided_by(missing, needed_by)])
         drafts_by_level.append((level.level, failures.drafts))
         if level.is_widest:
-            looping, scenarios = looping | failures.looping, failures.scenarios
+            looping, scenarios = failures.known.looping, failures.scenarios
             if failures.has_skipped_moves:
                 conclusions.append(Limit("further-standbys"))
 

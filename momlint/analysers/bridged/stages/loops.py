@@ -9,7 +9,7 @@
     >>> loops = check_loops(context)
     >>> [draft.code for draft in loops.conclusions.drafts]  # `c` gets each message of `a` twice.
     ['MOM804']
-    >>> bool(loops.looping), bool(loops.duplicating)
+    >>> bool(loops.faults.looping), bool(loops.faults.duplicating)
     (False, True)
 
 The messages were followed before this stage. It only turns their paths into findings.
@@ -24,6 +24,7 @@ from momlint.analysers.bridged.asking import hints
 from momlint.analysers.bridged.context import BridgedContext
 from momlint.analysers.bridged.loops import diagnosis
 from momlint.analysers.bridged.loops.leaf_nodes import check_leaf_nodes
+from momlint.analysers.bridged.search.known_faults import Faults
 from momlint.analysers.conclusions import (
     Assumed,
     Conclusion,
@@ -39,9 +40,8 @@ class Loops:
     """The loops and duplicates of normal operation."""
 
     conclusions: Conclusions
-    #: The connections that have a finding about a loop or a duplicate. Later searches skip them.
-    looping: frozenset[str]
-    duplicating: frozenset[str] = frozenset()
+    #: The faults that have a finding. Later searches skip them.
+    faults: Faults
     #: Whether the analysis ends here. A trial needs to know nothing more once it has a loop.
     is_stopped: bool = False
 
@@ -51,19 +51,20 @@ def check_loops(context: BridgedContext) -> Loops:
     outcomes, request = context.outcomes, context.request
     # NATS refuses a cycle of leaf nodes. Such a cycle gets that finding, and none about a loop.
     leaf_nodes = check_leaf_nodes(outcomes.net, is_deployed=context.loaded.configuration is not None)
-    loop_drafts, in_loops = diagnosis.loops(outcomes, context.adviser, leaf_nodes.reported)
-    looping = frozenset(in_loops | leaf_nodes.reported)
+    refused = frozenset(leaf_nodes.reported)
+    loop_drafts, faults = diagnosis.loops(outcomes, context.adviser, Faults(looping=refused, refused=refused))
     conclusions = Conclusions([Assumed(leaf_nodes.assumed)], leaf_nodes.drafts, context.finish(loop_drafts))
     if request.is_trial and loop_drafts:
-        return Loops(conclusions, looping, is_stopped=True)
+        return Loops(conclusions, faults, is_stopped=True)
 
-    duplicate_drafts, duplicating = diagnosis.duplicates(outcomes, context.adviser, leaf_nodes.reported, in_loops)
-    replays = () if looping else _replayed_backlogs(context)
+    duplicate_drafts, faults = diagnosis.duplicates(outcomes, context.adviser, faults)
+    replays = () if faults.looping else _replayed_backlogs(context)
     conclusions += context.finish((*_assumed_of_duplicates(context), *duplicate_drafts, *replays))
 
     if outcomes.whole and not request.is_replay:
-        conclusions += context.run(phrase("loop-prevention-check"), _guarded_cycles(context, looping | duplicating))
-    return Loops(conclusions, looping, frozenset(duplicating))
+        cycles = _guarded_cycles(context, faults.looping | faults.duplicating)
+        conclusions += context.run(phrase("loop-prevention-check"), cycles)
+    return Loops(conclusions, faults)
 
 
 def _assumed_of_duplicates(context: BridgedContext) -> Iterator[Assumed]:

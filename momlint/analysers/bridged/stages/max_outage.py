@@ -13,6 +13,7 @@ from collections.abc import Hashable, Iterator, Sequence
 from functools import partial
 
 from momlint.analysers.bridged.context import BridgedContext
+from momlint.analysers.bridged.model.form import BridgedNetwork
 from momlint.analysers.bridged.stages.absent_subscribers import check_absent_subscribers
 from momlint.analysers.bridged.storage.backlog_settings import CONDITION, backlog_settings
 from momlint.analysers.bridged.storage.durability import outages_of
@@ -48,9 +49,14 @@ def start_overflows(context: BridgedContext, standby_routes: Sequence[Requiremen
     # What a standby subscribes to also fills the queues on its way.
     to_standbys = [route for group in standby_routes for route in group.requirements]
     net = with_subscriptions(context.outcomes.net, to_standbys)
+    return Overflows(queues_of(context, net), partial(_written_entry, loaded))
+
+
+def queues_of(context: BridgedContext, net: BridgedNetwork) -> Queues:
+    """Return the queues of the topology, or of a variant with further subscriptions."""
+    loaded = context.loaded
     connections = outages_of(net, loaded.link_durability()).connections
-    queues = Queues(net, connections, lambda: context.stream_layout, has_files=loaded.configuration is not None)
-    return Overflows(queues, partial(_written_entry, loaded))
+    return Queues(net, connections, lambda: context.stream_layout, has_files=loaded.configuration is not None)
 
 
 def _written_entry(loaded: LoadedTopology, place: Place) -> Hashable:

@@ -20,7 +20,6 @@ from momlint.analysers.bridged.proof import Results
 from momlint.analysers.bridged.stages.deliveries import check_deliveries, skipped_requirements
 from momlint.analysers.bridged.stages.durability import check_durability
 from momlint.analysers.bridged.stages.failures import check_failures
-from momlint.analysers.bridged.stages.hidden_duplicates import check_hidden_duplicates
 from momlint.analysers.bridged.stages.idle_requirements import check_idle_keys, check_mistyped_keys
 from momlint.analysers.bridged.stages.loops import check_loops
 from momlint.analysers.bridged.stages.planned_streams import check_planned_streams
@@ -59,7 +58,6 @@ def run_stages(context: BridgedContext, structure: Conclusions) -> Results:
     earlier += check_durability(context, loops, deliveries)
     failures = check_failures(context, loops, deliveries, earlier)
     earlier += failures.conclusions
-    earlier += check_hidden_duplicates(context, loops, earlier)
     earlier += check_stores(context, deliveries, earlier)
 
     # Further claims, and the conditions of the proof.

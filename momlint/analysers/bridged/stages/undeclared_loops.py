@@ -14,7 +14,6 @@ may publish and subscribe to any topic. It needs only the links that may lie on 
 
 from __future__ import annotations
 
-from collections.abc import Set
 from contextlib import suppress
 from dataclasses import replace
 
@@ -24,6 +23,7 @@ from momlint.analysers.bridged.loops.undeclared import suspect_links, with_any_t
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import BridgedNetwork
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
+from momlint.analysers.bridged.search.known_faults import Faults
 from momlint.analysers.bridged.solver.cross_check import CrossCheck, Queries
 from momlint.analysers.bridged.stages.failures import FailureResults
 from momlint.analysers.conclusions import (
@@ -68,7 +68,7 @@ def check_undeclared_loops(context: BridgedContext, failures: FailureResults) ->
 class _WiderSearch:
     """The search among all topics. `drafts` keeps the findings if a limit ends it."""
 
-    def __init__(self, context: BridgedContext, looping: Set[str]) -> None:
+    def __init__(self, context: BridgedContext, looping: frozenset[str]) -> None:
         self.drafts: list[Draft] = []
         #: Whether it has left out some of the standbys that a link may move to.
         self.has_skipped_moves = False
@@ -100,9 +100,8 @@ class _WiderSearch:
             outcomes,
             verdict=None,
             reported=(),
-            looping=self._looping,
             # Duplicates remain a claim about the declared topics.
-            duplicating={arc.connection for arc in outcomes.net.arcs},
+            known=Faults(self._looping, duplicating=frozenset(arc.connection for arc in outcomes.net.arcs)),
             topology=context.loaded.index,
             ledger=Ledger(),
         )

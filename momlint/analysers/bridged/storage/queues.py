@@ -176,6 +176,14 @@ class Queues:
             return False  # It is a route inside a designed NATS cluster.
         return self.net.owners[arc.tail] != self.net.owners[arc.head]
 
+    def queue_of(self, number: int) -> Queue:
+        """Return the queue of an arc at its usual addresses."""
+        return self._connections[number], self.net.arcs[number].tail
+
+    def is_bounded(self, number: int) -> bool:
+        """Return whether the queue of an arc may have a limit on its messages."""
+        return self._empty_room(number, self.net.arcs[number], "", None, (), None).has_size_limit
+
     def depends_on_topics(self, broker: int) -> bool:
         """Return whether the files of a broker give each topic its own limits."""
         return self.has_files and broker in self.stores.with_topics
@@ -203,6 +211,28 @@ class Queues:
         If planned streams store the route's `subject`, the room is that of the fullest one. A deployed stream may also
         limit that subject by itself.
         """
+        room = self._empty_room(number, arc, outage, expiry, stores, subject)
+        if (deployed := room.deployed) is not None:
+            whole = self._compared(self.counted(room) if room.has_size_limit else room)
+            per_subject = deployed.limits and deployed.limits.max_per_topic
+            return self._for_subject(whole, subject, per_subject) if subject and per_subject else whole
+        streams = self._stream_loads.behind(subject, arc.link, arc.tail) if subject else []
+        rooms = [room._replace(stream=stream) for stream in streams] or [room]
+        if not room.has_size_limit:
+            return self._compared(max(rooms, key=self.load_of) if streams else room)
+        compared = (self._compared(self.counted(each)) for each in rooms)
+        return max(compared, key=lambda each: (each.state == "lost", each.state == "unknown", each.need))
+
+    def _empty_room(
+        self,
+        number: int,
+        arc: Arc,
+        outage: str,
+        expiry: ConfiguredLimit | None,
+        stores: Sequence[QueueLimits],
+        subject: str | None,
+    ) -> Room:
+        """Return the limits of `of_link`, without a backlog."""
         link = self.net.topology.links[arc.link]
         product = self.net.topology.product if link.kind is None else LINK_KINDS[link.kind].product
         backlog = link.backlog_from(self.net.names[self.net.arcs[number].tail])
@@ -226,7 +256,7 @@ class Queues:
                 limits[key] = stated
             else:
                 limits[key] = self._default(arc.tail, product, key, is_other_stated=backlog is not None)
-        room = Room(
+        return Room(
             "kept",
             queue=(self._connections[number], arc.tail) if node is None else stream_queue(node),
             arc=arc,
@@ -239,16 +269,6 @@ class Queues:
             max_bytes=lowest_limit(store.max_bytes for store in stores),
             deployed=deployed,
         )
-        if deployed is not None:
-            whole = self._compared(self.counted(room) if room.has_size_limit else room)
-            per_subject = deployed.limits and deployed.limits.max_per_topic
-            return self._for_subject(whole, subject, per_subject) if subject and per_subject else whole
-        streams = self._stream_loads.behind(subject, arc.link, arc.tail) if subject else []
-        rooms = [room._replace(stream=stream) for stream in streams] or [room]
-        if not room.has_size_limit:
-            return self._compared(max(rooms, key=self.load_of) if streams else room)
-        compared = (self._compared(self.counted(each)) for each in rooms)
-        return max(compared, key=lambda each: (each.state == "lost", each.state == "unknown", each.need))
 
     def _for_subject(self, whole: Room, subject: str, limit: ConfiguredLimit) -> Room:
         """Return the room for one filter under a stream's per-subject limit, or `whole` if that is worse."""
