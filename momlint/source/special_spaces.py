@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
+from momlint.findings.masking import mask_lines
 from momlint.source.decoding import Text
 
 SPECIAL_SPACES: Final = re.compile(r"[\xa0\u2000-\u200b\u202f\u205f\u3000]+")
@@ -15,5 +16,7 @@ def special_space_advice(text: Text, line: int) -> str:
     space = SPECIAL_SPACES.search(text.line(line))
     if space is None:
         return ""
-    place = f"line {line + 1}, column {space.start() + 1}"
+    place = f"line {line + 1}"
+    if mask_lines(text.lines)[line][: space.start()] == space.string[: space.start()]:
+        place += f", column {space.start() + 1}"  # Behind a secret, it would reveal that secret's length.
     return f"replace the special space (U+{ord(space[0][0]):04X}) at {place} with an ordinary space"

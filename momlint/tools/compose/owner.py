@@ -87,7 +87,7 @@ def _require_yaml(file: str, content: bytes) -> None:
         list(yaml.compose_all(content))
     except yaml.YAMLError as error:
         mark = getattr(error, "problem_mark", None)
-        place = file if mark is None else f"{file}:{mark.line + 1}:{mark.column + 1}"
+        place = file if mark is None else f"{file}:{mark.line + 1}"
         raise UsageError(f"nothing was written, because {place} is not valid YAML, and Compose would stop") from None
 
 

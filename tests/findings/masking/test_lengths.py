@@ -123,6 +123,11 @@ def test_a_span_keeps_its_columns_up_to_the_first_mask():
     assert [(span["start"]["column"], span["end"]["column"]) for span in spans] == [(key, key + 3), (login, login)]
 
 
+def test_the_advice_about_a_special_space_has_no_column_behind_a_secret():
+    write({"nats.conf": 'port: 4222\nauthorization {token: "Zx4heron"\xa0timeout:\xa01 ]\n'})
+    assert "(U+00A0) at line 2 with" in run("check", "nats.conf")[1]
+
+
 def test_the_asterisks_of_the_file_stay():
     write({"topology.yaml": "momlint: 1\nbrokers: {a: {sit: leeds}}  # ****** password: Zx4heron\n"})
     assert "leeds}}  # ****** password: ***\n" in run("check")[1]

@@ -286,7 +286,7 @@ def test_an_override_may_mount_a_file_from_outside_the_folder(run):
 @pytest.mark.parametrize(
     ("override", "code", "text"),
     [
-        ("services:\n  shop-2:\n    ports: [9001\n", 2, "deploy/compose.override.yaml:4:1 is not valid YAML"),
+        ("services:\n  shop-2:\n    ports: [9001\n", 2, "deploy/compose.override.yaml:4 is not valid YAML"),
         ("services:\n  shop-2:\n    ports: [9001]\n", 1, "deploy/compose.override.yaml:2:3"),
     ],
     ids=["invalid", "removed service"],
