@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from tests.brokers.processes import program
+from tests.support.paths import CHECKOUT
 from tests.tools.compose.designs import contents, render, shops
 
 AUTHORITY = Path("deploy/secrets/authority/ca.pem")
@@ -106,3 +107,15 @@ def test_the_advice_for_an_authority_in_use_keeps_its_certificates_valid(run, mo
     # A client that still has the old file accepts the new certificates as before.
     (issued,) = Path("deploy/secrets/services/shop-2").glob("server-*.pem")
     assert openssl(f"verify -CAfile own.crt {issued}")
+
+
+@pytest.mark.slow
+def test_the_commands_of_the_manual_work(run):
+    manual = (CHECKOUT / "docs/reference/written-files.md").read_text()
+    (creation,) = re.findall(r"```sh\n(openssl req [^`]*)```", manual)
+    subprocess.run(creation, shell=True, capture_output=True, check=True)
+    AUTHORITY.parent.mkdir(parents=True)
+    Path("new.pem").replace(AUTHORITY)
+    assert (render(run, shops(1)).code, verifies_strictly()) == (0, True)
+    (conversion,) = re.findall(r"`openssl (pkcs12 [^`]*)`", manual)
+    assert openssl(f"{conversion.replace('LOGIN', str(HUB / 'server-hub'))} -passout pass:sesame")
