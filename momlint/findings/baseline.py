@@ -25,6 +25,7 @@ from momlint.base.drives import relative_path
 from momlint.base.errors import UsageError
 from momlint.base.rule_files import codes_in
 from momlint.findings import Draft, Finding, Witness
+from momlint.findings.routes import shows_one_combination
 from momlint.findings.wording import without_lines, without_suggestion, wordings
 
 if TYPE_CHECKING:
@@ -35,6 +36,8 @@ VERSION = 2
 _FIRST_VERSION = 1
 #: The keys of ``data`` whose number shows how bad a fault is.
 _AMOUNTS = frozenset({"copies", "hops", "needed_messages", "pairs", "takes_hops", "takes_ms"})
+#: The keys of ``data`` that describe only the first of the listed routes.
+_OF_FIRST_ROUTE = frozenset({"also", "hub", "shortest"})
 #: The keys of ``data`` that say in which failure a fault appears.
 _CONDITIONS = frozenset({"colour", "failed"})
 #: A key with more characters than this is stored as a digest. One finding can list thousands of failures.
@@ -170,6 +173,9 @@ def _examples(finding: Draft | Finding, shown: ShownFaults, accepted: ShownFault
         # The line of a loop's last hop depends on the order of the links.
         ends = {witness.source, witness.destination} if witness.source or witness.destination else {*witness.walk}
         examples.update(key for key, value in finding.data.items() if value in ends)
+        examples |= _OF_FIRST_ROUTE
+        if accepted.is_detailed and shows_one_combination(finding.data):
+            examples.add("elements")
     return examples
 
 
@@ -183,9 +189,10 @@ def _is_narrower(key: Key, stored: Key, examples: set[str]) -> bool:
     current, former = json.loads(key[2]), json.loads(stored[2])
     if not (isinstance(current, dict) and isinstance(former, dict)):
         return False
-    if current.keys() != former.keys() and current.keys() - _CONDITIONS != former.keys():
+    current_names, former_names = current.keys() - examples, former.keys() - examples
+    if former_names not in (current_names, current_names - _CONDITIONS):
         return False
-    for name in former.keys() - examples:
+    for name in former_names:
         if isinstance(current[name], list) and isinstance(former[name], list):
             if any(item not in former[name] for item in current[name]):
                 return False

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import NamedTuple, Protocol, TypeAlias
 
 
@@ -110,3 +110,12 @@ class DetailedRoutes(NamedTuple):
 
 TopicRoutes: TypeAlias = RouteSet | DetailedRoutes
 RoutePart: TypeAlias = TopicRoutes | PackedRoutes | LostTopics
+
+
+def shows_one_combination(data: Mapping[str, object]) -> bool:
+    """Return whether the ``data`` of a finding names one of the combinations of failures that cut its entries.
+
+    The search ends at the first combination for each entry, so other routes of those entries may fail too.
+    """
+    elements = data.get("elements")
+    return "promised" in data and isinstance(elements, tuple) and len(elements) > 1

@@ -185,8 +185,10 @@ class ShownFaults(NamedTuple):
         first_beyond = cache(_first_of_subset_beyond)
         for (topic, subscriber), details in (self.details or {}).items():
             recorded = (accepted.details or {}).get((topic, subscriber))
-            for publishers, subset, scenario in details if recorded else ():
-                usable = [other for other in recorded or () if other.scenario in ("", scenario)]
+            if not recorded:
+                continue
+            for publishers, subset, scenario in details:
+                usable = [other for other in recorded if other.scenario in ("", scenario)]
                 for group, subsets in _split(publishers, usable):
                     example = first_beyond(subset, subsets) if subsets else topic
                     if example is not None:
@@ -411,16 +413,19 @@ def of_routes(parts: Sequence[RoutePart]) -> ShownFaults:
 
     details: dict[tuple[str, str], list[Detail]] = defaultdict(list)
     detailed_routes: dict[tuple[str, str], frozenset[str]] = {}
-    further_topics = set()
+    further_topics, has_packed = set(), any(isinstance(part, PackedRoutes) for part in parts)
     for part in parts:
         if isinstance(part, DetailedRoutes) and not (part.subscriber or part.routes.publishers or part.subset):
             further_topics.add(masked(part.topic))
         elif isinstance(part, DetailedRoutes):
             key = masked(part.topic), masked(part.subscriber)
             details[key].append(Detail(names_of(part.routes) or _ANYONE, part.subset, masked(part.scenario)))
+    senders: dict[str, frozenset[str]] = {}
     for key, given in details.items():
         first, *others = dict.fromkeys(detail.publishers for detail in given)
         detailed_routes[key] = first.union(*others) if others else first
+        if has_packed:
+            senders[key[1]] = detailed_routes[key].union(senders.get(key[1], ()))
 
     topics, hop_filters = set(), set()
     routes: dict[tuple[str, str], frozenset[str]] = {}
@@ -431,6 +436,8 @@ def of_routes(parts: Sequence[RoutePart]) -> ShownFaults:
             continue
         _add_routes(routes, topic, publishers, [subscriber])
         key = "" if plain.is_hop else topic, subscriber
+        if not (topic or plain.is_hop) and publishers <= senders.get(subscriber, frozenset()):
+            continue  # The details have these routes, and also name their topics.
         if rest := publishers - detailed_routes[key] if key in detailed_routes else publishers:
             details[key].append(Detail(rest))
             _add_routes(detailed_routes, key[0], rest, [subscriber])

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from momlint.base.phrasing import fields_of
 from momlint.findings import Affected, CheckedRequirement, Finding, Severity
 from momlint.findings.meaning import FindingRole
-from momlint.findings.routes import DetailedRoutes, PackedRoutes, RouteSet
+from momlint.findings.routes import DetailedRoutes, PackedRoutes, RouteSet, shows_one_combination
 from momlint.findings.verdict import REQUIRED, Property
 
 if TYPE_CHECKING:
@@ -41,7 +41,8 @@ def with_entry_routes(findings: Sequence[Finding], topology: Topology) -> list[F
         has_routes = any(isinstance(part, PackedRoutes) or getattr(part, "publishers", 0) for part in parts)
         further: list[DetailedRoutes] = []
         # A lower count shows that the fault spares some routes. The baseline then compares the counts.
-        if not has_routes and affected.pairs in (0, sum(topic.routes for topic in entries)):
+        affects_all = not has_routes and affected.pairs in (0, sum(topic.routes for topic in entries))
+        if affects_all or shows_one_combination(finding.data):
             forbids = Property.FORBIDDEN_DELIVERY in finding.meaning.refutes
             for topic in entries:
                 further += routes_of(topic.name, finding.data.get("client"), forbids=forbids)
@@ -78,14 +79,16 @@ def _routes(topology: Topology, topic: Topic, client: object, *, forbids: bool) 
     """Yield the routes of an entry, or only those of a `client`. If the finding `forbids`, only publishers matter."""
     publishers = [topology.brokers[number].id for number in topic.named_publishers]
     publishers += (end.name for end in topic.clients_in("publishers"))
-    subscribers = [topology.brokers[number].id for number in topic.named_subscribers]
+    subscribers = [topology.brokers[number].id for number in (*topic.named_subscribers, *topic.wildcard_subscribers)]
     subscribers += (end.name for end in (*topic.named_queues, *topic.clients_in("subscribers")))
-    if client in subscribers:
+    if forbids:
+        subscribers = [""]
+    elif client in subscribers:
         subscribers = [str(client)]
     elif client in publishers:
         publishers = [str(client)]
     everyone = (1 << len(publishers)) - 1
-    for subscriber in [""] if forbids else subscribers:
+    for subscriber in subscribers:
         yield DetailedRoutes(RouteSet(topic.name, subscriber, everyone, publishers))
 
 

@@ -79,7 +79,7 @@ links:
   - {from: c, to: a, topics: ["plant/#"]}@
   - {from: c, to: desk}
 publications: [{at: plant, filter: "plant/#"}]
-subscriptions: [{at: b, filter: plant/debug/on}]
+subscriptions: [{at: b, filter: "plant/debug/#"}]  # The subscribers.
 """
 DUPLICATE = """\
 momlint: 1
@@ -125,8 +125,27 @@ failures: {tolerate: {brokers: 1, among: [hub]}}@
 topics:
   audit: {publishers: [east], subscribers: [lake]}
 """
+RING = """\
+momlint: 1
+brokers: [east, hub, lake, pond]
+links: [[east, hub], [hub, lake], [lake, pond], [pond, east]]
+failures: {tolerate: {links: 2}}@
+topics:
+  audit: {publishers: [east], subscribers: [lake]}
+"""
+TWO_NAMES = """\
+momlint: 1
+routing: {protocol: relay}
+brokers: [plant, a, b, hub]
+links:
+  - {from: plant, to: a, topics: [{filter: "#", add: a/}]}
+  - {from: plant, to: b, topics: [{filter: "plant/debug/#", add: b/}]}
+  - {from: [a, b], to: hub}
+publications: [{at: plant, filter: "plant/#"}]
+subscriptions: [{at: hub, filter: "+/plant/#"}]@
+"""
 SUBSCRIBER = "subscribers: [lake]", "subscribers: [lake, pond]"
-AT_DESK = "on}]", "on}, {at: desk, filter: plant/debug/on}]"
+AT_DESK = '#"}]  #', '#"}, {at: desk, filter: "plant/debug/#"}]  #'
 NARROWER_DEBUG = '"plant/debug/#"', '"plant/debug/on/#"'
 #: The file, its rule, an edit that widens its fault, a part of the reason, and an edit that does not widen it.
 CASES = {
@@ -139,9 +158,16 @@ CASES = {
     "scenario": (IN_SCENARIO, "MOM803", ("[main]}\n", "[main], blue: [main, pond]}\n"), "`blue`", ("eu/#", "+/#")),
     "loss in a failure": (IN_FAILURE, "MOM502", (", sales/total", ""), "`sales/total`", ("sales/total", '"sales/+"')),
     "detour": (DETOUR, "MOM602", ("sales/us/#", "sales/+/#"), "`sales/x`", ("sales/us/#", "sales/us/west/#")),
+    "loop": (LOOP, "MOM801", ("plant/debug/#", "plant/+/#"), "`plant/x`", ('["plant/#"]', '["+/debug/#"]')),
+    "loop at a subscriber": (LOOP, "MOM801", AT_DESK, "`desk`", ('["plant/#"]', '["+/debug/#"]')),
+    "duplicate": (DUPLICATE, "MOM804", ("plant/debug/#", "plant/+/#"), "`plant/x`", NARROWER_DEBUG),
+    "duplicate at a subscriber": (DUPLICATE, "MOM804", SUBSCRIBER, "`pond`", ("[lake]", "[lake, a]")),
+    "duplicate of a publisher": (DUPLICATE, "MOM804", ("[plant], s", "[plant, mill], s"), "`mill`", NARROWER_DEBUG),
     "labelled entry": (NOT_DURABLE, "MOM820", ("plant/heat/#", "plant/#"), "`plant`", ("heat/#", "heat/1")),
     "store": (STORE, "MOM504", ("[east, west]", "[east, north]"), "`north`", ("[east, west]", "[west]")),
     "routed": (ROUTED, "MOM502", SUBSCRIBER, "`pond`", ("[east, hub], [hub, lake]", "[hub, lake], [east, hub]")),
+    "two failures": (RING, "MOM502", SUBSCRIBER, "`pond`", ("[east, hub], [hub, lake]", "[hub, lake], [east, hub]")),
+    "two names": (TWO_NAMES, "MOM804", ("plant/debug/#", "plant/+/#"), "`plant/x`", NARROWER_DEBUG),
 }  # fmt: skip
 
 
@@ -190,7 +216,8 @@ def test_a_comment_of_the_base_hides_only_what_it_hid_there(name):
     assert faults() == []
     (finding,) = faults(base="HEAD")
     assert (finding.code, finding.severity) == ("MOM858", "error")
-    assert reason in finding.message
+    # The comparison of routes comes first for duplicates, and names only the entry.
+    assert reason in finding.message or finding.reason == "route-repeated"
 
 
 @pytest.mark.slow
@@ -228,6 +255,21 @@ def test_an_ignore_entry_of_the_base_hides_only_what_it_hid_there():
 
 def bridge(name, other, topic, comment=""):
     return {f"{name}.conf": f"listener 1883\npassword_file /p\nconnection c\naddress {other}\n{comment}topic {topic}\n"}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("topic", "is_wider"), [("debug/on/# out", False), ("# out", True)])
+def test_a_loop_in_broker_files_may_only_shrink(topic, is_wider):
+    comment = "# momlint: ignore[MOM801]\n"
+    ring = bridge("a", "b", "# out") | bridge("b", "c", "# out")
+    record(ring | bridge("c", "a", "debug/# out"))
+    write(bridge("c", "a", topic))
+    assert [finding.code for finding in faults(baseline=BASELINE)] == ["MOM801"] * is_wider
+    BASELINE.unlink()
+    write(bridge("c", "a", "debug/# out", comment))
+    commit()
+    write(bridge("c", "a", topic, comment))
+    assert [finding.code for finding in faults(base="HEAD")] == ["MOM858"] * is_wider
 
 
 def test_a_broken_link_in_the_baseline_hides_no_further_requirement():

@@ -46,6 +46,9 @@ CODES = {
     "repeat": ("MOM801", "MOM804", "MOM807"),
     "leak": ("MOM819",),
 }
+#: These rules report no fault of a required route. MOM306 grows if a route is no longer required, and MOM402 lists the
+#: failures without a scenario in the order of the links.
+OTHER_FAULTS = {"MOM306", "MOM402"}
 TRIES = 30
 
 
@@ -316,7 +319,7 @@ def wider(kind, seed, way):
             further = min(_further(widened[2], widened[1]), key=str)
             lines.append(f"{way}: a wider {further[0]} is hidden: {further[1:]}")
         if narrowed is not None:
-            codes = {finding.code for finding in check(kind.text_of(narrowed[0]))}
+            codes = {finding.code for finding in check(kind.text_of(narrowed[0]))} - OTHER_FAULTS
             prefixes = tuple(prefix for prefixes in CODES.values() for prefix in prefixes)
             if codes := sorted(code for code in codes if code.startswith((*prefixes, "MOM858"))):
                 lines.append(f"{way}: a narrower fault is reported: {' and '.join(codes)}")

@@ -22,6 +22,7 @@ from momlint.comparison.renames import Renames, successors_of
 from momlint.findings import Finding, Problem, Severity, Span
 from momlint.findings.masking import unmasked
 from momlint.findings.meaning import FindingRole
+from momlint.findings.routes import shows_one_combination
 from momlint.findings.shown_faults import ShownFaults, faults_of
 from momlint.lint.enforcement import enforced_severities
 from momlint.lint.selection import FindingFilter, comments_on, with_severity
@@ -115,6 +116,8 @@ def _accepted(former: FileResult, renames: Sequence[Renames]) -> dict[Hashable, 
 
 def _subject(finding: Finding, renames: Sequence[Renames]) -> Hashable:
     names = [str(finding.data.get(key, "")) for key in _SUBJECTS]
+    if not shows_one_combination(finding.data):
+        names.append(str(finding.data.get("elements", "")))
     for rename in renames:
         names = [*map(rename.in_text, names)]
     return finding.code, *names

@@ -24,12 +24,18 @@ from momlint.analysers.bridged.loops.causes import (
     new_duplicates,
     with_substitutes,
 )
+from momlint.analysers.bridged.loops.recorded_faults import (
+    distinct,
+    flooded_subscribers,
+    hops_of,
+    subscriber_at,
+    topics_of,
+)
 from momlint.analysers.bridged.loops.renamed_duplicates import renamed_duplicates
 from momlint.analysers.bridged.loops.unguarded import unguarded_classes
 from momlint.analysers.bridged.model.finding_limits import within_limit
 from momlint.analysers.bridged.model.form import Arc, BridgedNetwork
 from momlint.analysers.bridged.model.ports import broker_channels, may_loop
-from momlint.analysers.bridged.propagation.accepted_loops import faults_on
 from momlint.analysers.bridged.propagation.outcomes import AnalysedClass, Outcomes
 from momlint.analysers.bridged.search.classes import Step
 from momlint.analysers.bridged.search.graph import Guards
@@ -38,7 +44,7 @@ from momlint.analysers.bridged.search.subscribers import endless_entries, refusi
 from momlint.base.clock import with_timer_paused
 from momlint.base.phrasing import arrow, counted, listed, phrase
 from momlint.findings import Draft, Place, RelatedDraft, Witness
-from momlint.findings.routes import RouteSet
+from momlint.findings.routes import TopicRoutes
 from momlint.model.facts.special_topics import DEFAULT_EXCHANGE, is_heartbeat
 
 #: The values of `data["guard"]` in MOM802. Baselines depend on them, so they must not change.
@@ -113,12 +119,13 @@ class _Cycle:
         self.connections = connections_of(self.net, self.steps)
         self.rank = len(self.steps), self.walk, analysed.topic_class.origin
         self.analysed = analysed
-        self._classes = outcomes.classes
+        self._outcomes = outcomes
 
     @cached_property
-    def faults(self) -> list[RouteSet]:
-        """Return what a baseline records of the cycle."""
-        return faults_on(self._classes, self.analysed.topic_class, self.steps)
+    def class_faults(self) -> list[TopicRoutes]:
+        """Return what a baseline records of the cycle besides its hops. All cycles of a class share that."""
+        outcomes, analysed = self._outcomes, self.analysed
+        return [*topics_of(outcomes, analysed.topic_class), *flooded_subscribers(outcomes, analysed, self.entries)]
 
     @cached_property
     def places(self) -> frozenset[Place]:
@@ -268,7 +275,7 @@ def _without_accepted(
     others: list[_Cycle] = []
     for cycle in cycles:
         if cycle.key not in reported:
-            (recorded if accepted.is_recorded(cycle.faults) else others).append(cycle)
+            (recorded if accepted.recorded and accepted.is_recorded(_faults_of([cycle])) else others).append(cycle)
     accepted_groups = _grouped([cycle for cycle in recorded if reported.isdisjoint(cycle.connections)])
 
     remaining: list[_Cycle] = []
@@ -296,10 +303,12 @@ def _entries_of_cycles(cycles: Iterable[_Cycle]) -> frozenset[str]:
     return frozenset[str]().union(*{cycle.entries for cycle in cycles})
 
 
-def _faults_of(group: Sequence[_Cycle]) -> list[RouteSet]:
-    """Return the faults of some cycles, each once."""
-    distinct = {fault[:3]: fault for cycle in group for fault in cycle.faults}
-    return [*distinct.values()]
+def _faults_of(group: Sequence[_Cycle]) -> list[TopicRoutes]:
+    """Return what a baseline records of some cycles."""
+    faults = [hop for cycle in group for hop in hops_of(cycle.net, cycle.steps)]
+    for cycle in {id(cycle.analysed): cycle for cycle in group}.values():
+        faults += cycle.class_faults
+    return distinct(faults)
 
 
 def _loop(outcomes: Outcomes, adviser: Adviser, group: Sequence[_Cycle]) -> Draft:
@@ -481,7 +490,8 @@ def duplicates(outcomes: Outcomes, adviser: Adviser, known: Faults) -> tuple[lis
         draft, anchor = _duplicate(outcomes, trials, group)
         copy_paths = group[0][0].ways
         own = {name for name in involved if groups.root(name) == root}
-        draft = replace(draft, repeated=draft.repeated.union(*(renamed.entries.get(name, ()) for name in own)))
+        repeated = draft.repeated.union(*(renamed.entries.get(name, ()) for name in own))
+        draft = replace(draft, repeated=repeated, faults=[*draft.faults, *renamed.faults_over(own)])
         connections = with_substitutes(outcomes.net, own)
         remaining = partial(duplicate_paths, outcomes, connections, reported - own)
         fault = ForwardingFault(
@@ -503,6 +513,19 @@ def _refusing_entries(outcomes: Outcomes, duplicates: Iterable[Duplicate]) -> fr
     for analysed, spot in duplicates:
         entries.update(refusing_entries(outcomes.classes, analysed.topic_class, *spot, entries))
     return frozenset(entries)
+
+
+def _faults_of_duplicates(outcomes: Outcomes, duplicates: Sequence[Duplicate]) -> list[TopicRoutes]:
+    """Return what a baseline records of some duplicates."""
+    faults: list[TopicRoutes] = []
+    for topic_class in {id(analysed): analysed.topic_class for analysed, _ in duplicates}.values():
+        faults += topics_of(outcomes, topic_class)
+    for duplicate in duplicates:
+        analysed, (broker, name) = duplicate
+        faults += hops_of(outcomes.net, set(duplicate.ways[0]).symmetric_difference(duplicate.ways[1]))
+        keys = refusing_entries(outcomes.classes, analysed.topic_class, broker, name, frozenset())
+        faults += (subscriber_at(outcomes.net, key, broker) for key in keys)
+    return distinct(faults)
 
 
 def _is_forest(net: BridgedNetwork) -> bool:
@@ -532,10 +555,6 @@ def _duplicate(outcomes: Outcomes, trials: AnchorTrials, group: Sequence[tuple[D
         if place_of(net, step) not in seen:
             seen.add(place_of(net, step))
             related.append(RelatedDraft(place_of(net, step), "another copy arrives over this link"))
-    faults: dict[object, RouteSet] = {}
-    for other, _ in group:
-        steps = [*set(other.ways[0]).symmetric_difference(other.ways[1])]
-        faults.update((fault[:3], fault) for fault in faults_on(outcomes.classes, other.analysed.topic_class, steps))
     draft = Draft(
         "MOM804",
         place_of(net, last),
@@ -551,7 +570,7 @@ def _duplicate(outcomes: Outcomes, trials: AnchorTrials, group: Sequence[tuple[D
         related=tuple(related),
         label="one copy crosses this link",
         data={"topic": topic, "broker": broker, "copies": copies},
-        faults=[*faults.values()],
+        faults=_faults_of_duplicates(outcomes, [other for other, _ in group]),
         repeated=_refusing_entries(outcomes, (other for other, _ in group)),
     )
     return draft, last

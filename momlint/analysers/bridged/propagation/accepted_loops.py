@@ -10,14 +10,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
-from momlint.analysers.bridged.matching.patterns import whole
 from momlint.findings import Place, Span
-from momlint.findings.routes import RouteSet
+from momlint.findings.routes import TopicRoutes
 
 if TYPE_CHECKING:
     from momlint.analysers.bridged.model.form import BridgedNetwork
-    from momlint.analysers.bridged.search.classes import Classes
-    from momlint.analysers.bridged.search.topic_class import Step, TopicClass
     from momlint.analysers.interface import Acceptance
     from momlint.findings.shown_faults import ShownFaults
     from momlint.model.topology.load import LoadedTopology
@@ -35,8 +32,8 @@ class AcceptedLoops(NamedTuple):
         """Return the file and span of each filter. One that exists only in a failure scenario keeps its `Place`."""
         return {self.locations.get(place, place) for place in places}
 
-    def is_recorded(self, faults: Sequence[RouteSet]) -> bool:
-        """Return whether the baseline has all the topics and hops of a loop."""
+    def is_recorded(self, faults: Sequence[TopicRoutes]) -> bool:
+        """Return whether the baseline has all the topics, hops and subscribers of a loop."""
         from momlint.findings.shown_faults import of_routes
 
         shown = of_routes(faults)
@@ -57,20 +54,3 @@ def accepted_loops(loaded: LoadedTopology, net: BridgedNetwork, acceptance: Acce
                 if (file, span.start.line) in acceptance.lines:
                     places.add(entry.place)
     return AcceptedLoops(frozenset(places), acceptance.recorded, locations)
-
-
-def faults_on(classes: Classes, topic_class: TopicClass, steps: Sequence[Step]) -> list[RouteSet]:
-    """Describe some steps of a class for a baseline: the declared topics, and each hop with its filter.
-
-    An example topic would not do, because an unrelated filter can change it.
-    """
-    net = classes.net
-    faults = []
-    for need in net.published_index.along(topic_class.origin, topic_class.example):
-        if need.pattern is not None and classes.sets.matches(whole(need.pattern), topic_class.example):
-            faults.append(RouteSet(need.name))
-    for step in steps:
-        arc = net.arcs[step.arc]
-        written = arc.entries[step.entry].given
-        faults.append(RouteSet(written.filter if written else "", net.names[arc.head], 1 << arc.tail, net.names))
-    return faults
