@@ -251,7 +251,7 @@ class Failovers:
         number, arc = next(iter(move.items()))
         rim, before = self._pruner.rim, self._net.arcs[number]
         edge, standby = (arc.tail, arc.head) if arc.tail == before.tail else (arc.head, arc.tail)
-        if self._outcomes.reduction is not None and rim.is_edge(edge) and not rim.is_edge(standby):
+        if self._outcomes.reduction is not None and rim.is_edge(edge):
             positions = tuple(position for position, own in enumerate(rim.arcs_at[edge]) if own in move)
             if len(positions) == len(move):  # Otherwise, the connection also serves other brokers.
                 return rim.role_in_entries(edge), positions, standby
