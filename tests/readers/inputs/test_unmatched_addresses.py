@@ -207,6 +207,18 @@ def test_an_alternative_or_another_deployment_is_no_candidate(first, second, hos
     assert report.summary.deployments == 2
 
 
+def test_bridges_without_a_listener_do_not_dial_each_other():
+    write({f"up{number}.conf": f"connection up\naddress 10.0.0.{number}:1883\ntopic t out\n" for number in (1, 2)})
+    assert codes(check()) == []
+
+
+@pytest.mark.parametrize("files", [rabbits, nats_servers, artemis_brokers])
+def test_brokers_of_other_products_may_dial_each_other_too(files):
+    texts = files(HOST).items()
+    write({name: re.sub("(?<=//)south", "192.168.1.11", text) for name, text in texts})
+    assert serious(check()) == OPEN * 2
+
+
 @pytest.mark.parametrize(("topic", "expected"), [("t/secret", OPEN), ("other/secret", [])])
 def test_a_candidate_that_would_break_never_withholds_the_proof(topic, expected):
     write({"north.conf": mosquitto("south:1883", topic="up/# out"), "south.conf": mosquitto(f"{HOST}:1883")})

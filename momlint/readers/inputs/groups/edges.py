@@ -170,7 +170,7 @@ def _mutual_edges(peers: Peers) -> Iterator[tuple[str, str]]:
             continue
         file = source.broker.file
         # A broker can be the peer of one like itself only if it listens on the port that it dials.
-        open_ports = {listener.port for listener in source.broker.listeners if not listener.is_on_loopback}
+        open_ports = _open_ports(source)
         for (_, host, port), resolution in resolutions.items():
             if resolution.kind == "external" and port in open_ports and (network := local_network_of(host)) is not None:
                 parent = site_parent(file)
@@ -180,6 +180,13 @@ def _mutual_edges(peers: Peers) -> Iterator[tuple[str, str]]:
     for by_host in groups.values():
         if 1 < len(by_host) <= _MAX_MUTUAL_HOSTS:
             yield from pairwise(source.slot for sources in by_host.values() for source in sources)
+
+
+def _open_ports(source: BrokerEndpoint) -> set[int]:
+    """Return the ports on which a broker listens for the network. Mosquitto does so only with a listener of its own."""
+    broker = source.broker
+    stated = (listener for listener in broker.listeners if listener.bind is not None or broker.kind != "mosquitto")
+    return {listener.port for listener in stated if not listener.is_on_loopback}
 
 
 def _router_edges(peers: Peers) -> Iterator[tuple[str, str]]:
