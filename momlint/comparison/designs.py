@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterator, Sequence
 from functools import partial
 
@@ -44,8 +45,10 @@ def edited_designs(
         if (opened := news.known(file) or attempt(partial(_open_design, file, workspace))) is not None:
             edited[id(opened)] = former, opened
     for new in without_included([opened for _, opened in edited.values()]):
-        if not (designs := _designs_in(new)):
-            continue
+        designs = _designs_in(new)
+        files = {relative_name(source.file) for loaded in designs for source in loaded.sources}
+        if texts.edited.paths.isdisjoint(files):
+            continue  # It is no design, or only its deployment is edited.
         former, _ = edited[id(new)]
         with base.entered():
             old = olds.known(former) or attempt(partial(_open_design, former, base.workspace))
@@ -63,7 +66,8 @@ def _open_design(file: str, workspace: Workspace) -> Opened | None:
     models = (checked.model for loader in loaders for checked in loader.checked)
     if not any(model and model.routing and model.routing.product in PLANNED_PRODUCTS for model in models):
         return None
-    return open_unit(file, workspace._replace(contents={**workspace.contents, **contents_alone(file, access)}))
+    alone = {os.path.realpath(name): content for name, content in contents_alone(file, access).items()}
+    return open_unit(file, workspace._replace(contents={**workspace.contents, **alone}))
 
 
 def _designs_in(opened: Opened) -> list[LoadedTopology]:

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from momlint.analysers.bridged.plan.mosquitto import recorded
-from momlint.analysers.bridged.plan.mosquitto.brokers import MosquittoPlan
+from momlint.analysers.bridged.plan.mosquitto.brokers import MosquittoPlan, PlannedBroker
 from momlint.analysers.bridged.plan.mosquitto.old_sessions import OldSessions
 from momlint.analysers.bridged.plan.mosquitto.queue_limits import amount_of
 from momlint.analysers.bridged.plan.mosquitto.recorded import session_of
@@ -77,13 +77,18 @@ def _session_kind(old: OldSessions) -> Kind:
     return _SESSION_OF_0_11 if old.is_first_run else SESSION
 
 
+def database_item(broker: PlannedBroker) -> Item:
+    """Return the item of a persistent broker."""
+    return Item(DATABASE, broker.server.host, {"limit": broker.queue_limit}, broker.server.place.key)
+
+
 def items_of(plan: MosquittoPlan) -> Iterator[Item]:
     """Yield the items of a plan."""
     old = plan.old_sessions
     for broker in plan.brokers:
         host, place = broker.server.host, broker.server.place.key
         if broker.is_persistent:
-            yield Item(DATABASE, host, {"limit": broker.queue_limit}, place)
+            yield database_item(broker)
             if host in old.filters:
                 yield Item(OLD_SESSIONS, host, {"design": old.design}, place)
         for named in broker.bridges:

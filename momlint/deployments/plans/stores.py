@@ -7,6 +7,7 @@ from typing import Final, NamedTuple
 
 from momlint.analysers.bridged.plan.design import Design
 from momlint.deployments.plans.items import Item, Kind
+from momlint.model.topology.resolved import Topology
 
 
 class PlannedStores(NamedTuple):
@@ -14,6 +15,11 @@ class PlannedStores(NamedTuple):
 
     kinds: Sequence[Kind]
     items: Sequence[Item]
+
+
+def may_shrink_stores(topology: Topology) -> bool:
+    """Return whether a design can give an earlier store a lower limit. Outside Kafka, only ``backlog`` states one."""
+    return topology.product == "kafka" or any(link.backlogs for link in topology.links)
 
 
 def planned_stores(design: Design) -> PlannedStores:
@@ -38,10 +44,12 @@ def _of_kafka(design: Design) -> PlannedStores:
 
 
 def _of_mosquitto(design: Design) -> PlannedStores:
-    from momlint.analysers.bridged.plan.mosquitto.brokers import mosquitto_plan
-    from momlint.deployments.plans.mosquitto_items import DATABASE, items_of
+    from momlint.analysers.bridged.plan.mosquitto.brokers import planned_brokers
+    from momlint.analysers.bridged.plan.mosquitto.sessions import sessions_of
+    from momlint.deployments.plans.mosquitto_items import DATABASE, database_item
 
-    return PlannedStores([DATABASE], [item for item in items_of(mosquitto_plan(design)) if item.kind is DATABASE])
+    brokers = planned_brokers(design, sessions_of(design))
+    return PlannedStores([DATABASE], [database_item(broker) for broker in brokers if broker.is_persistent])
 
 
 def _of_nats(design: Design) -> PlannedStores:

@@ -19,7 +19,7 @@ from momlint.deployments.changes.effects.records import (
 )
 from momlint.deployments.plans.comparison import changes_of, next_record
 from momlint.deployments.plans.items import Effect, Outcome, StoreName
-from momlint.deployments.plans.stores import planned_stores
+from momlint.deployments.plans.stores import may_shrink_stores, planned_stores
 from momlint.findings import Place
 from momlint.model.topology.load import LoadedTopology
 
@@ -43,6 +43,8 @@ def _compared(old: LoadedTopology, new: LoadedTopology) -> Iterator[Change]:
     before, after = old.topology, new.topology
     assert before is not None
     assert after is not None
+    if before.product == after.product and not may_shrink_stores(after):
+        return
     _, old_items = planned_stores(design_of(old))
     if not old_items:
         return

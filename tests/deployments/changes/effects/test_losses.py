@@ -222,6 +222,14 @@ def test_no_way_of_deploying_removes_a_partition(before, after):
     assert "12" in Path(finding.file).read_text().splitlines()[finding.span.start.line - 1]
 
 
+def test_a_design_is_compared_without_its_deployment():
+    before, after = (
+        {"topology.yaml": f"{files['topology.yaml']}deployment: deploy\n"} for files in REFUSALS["fewer partitions"]
+    )
+    report = check_change(before | {"deploy/compose.yaml": kafka()["compose.yaml"]}, after)
+    assert effects_in(report) == ["MOM842 error"]
+
+
 def test_each_environment_accepts_its_own_loss():
     files = ("dev/main.tf", "prod/main.tf")
     report = check_change(dict.fromkeys(files, topic() + topic("b", '"null"') + KEPT), dict.fromkeys(files, KEPT))

@@ -64,22 +64,29 @@ class MosquittoPlan:
     old_sessions: OldSessions = field(default_factory=lambda: OldSessions({}))
 
 
-def mosquitto_plan(design: Design) -> MosquittoPlan:
-    """Return the whole plan of a design. Raises `TooLarge`."""
-    sessions = sessions_of(design)
-    plan = MosquittoPlan([], refusals=[*broker_refusals(design, implemented=("transit",))])
+def planned_brokers(design: Design, sessions: Sessions) -> list[PlannedBroker]:
+    """Return the brokers with their databases and limits, but without bridges."""
+    brokers = []
     for number in range(len(design.topology.brokers)):
         server = servers_of(design, number)[0]
         # A broker keeps its database, because its applications' sessions and retained messages are there too.
         has_database = not server.is_external and server.host in design.earlier.get(DATABASE, {})
-        plan.brokers.append(PlannedBroker(server, has_database or number in sessions.persistent))
+        brokers.append(PlannedBroker(server, has_database or number in sessions.persistent))
+    for number, limit in queue_limits(design).items():
+        brokers[number].queue_limit = limit
+    return brokers
+
+
+def mosquitto_plan(design: Design) -> MosquittoPlan:
+    """Return the whole plan of a design. Raises `TooLarge`."""
+    sessions = sessions_of(design)
+    refusals = [*broker_refusals(design, implemented=("transit",))]
+    plan = MosquittoPlan(planned_brokers(design, sessions), refusals=refusals)
     earlier = [*recorded_sessions(design.earlier)]
     _add_bridges(design, plan, [*_new_bridges(design, plan, sessions, earlier)], earlier)
     plan.old_sessions = old_sessions(design, chain.from_iterable(plan.sessions.values()))
     plan.client_grants = unrestricted_grants(_used_filters(design, plan))
     plan.refusals += _transit_refusals(design, plan)
-    for broker, limit in queue_limits(design).items():
-        plan.brokers[broker].queue_limit = limit
     return plan
 
 
