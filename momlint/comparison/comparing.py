@@ -25,7 +25,6 @@ from momlint.base.recording import paused
 from momlint.base.shell_words import shell_word
 from momlint.base.table_limit import MAX_ROWS, Dependent
 from momlint.comparison.causes.subjects import subjects_of
-from momlint.comparison.designs import edited_designs
 from momlint.comparison.opened_files import OpenedFiles
 from momlint.comparison.proofs.check import CheckedUnit, LostProofs
 from momlint.comparison.proofs.former import FormerProofs, topology_file_of
@@ -217,6 +216,8 @@ class BaseComparison:
     def _report_effects(self, texts: ChangedTexts, options: Options) -> FileResult:
         if self._copy is None:
             return FileResult()
+        from momlint.comparison.designs import edited_designs
+
         designs = edited_designs(self._units, self._copy, texts, self._opened_files(), options)
         report = partial(self._changes.report_effects, designs)
         return options.workspace().in_time(report, len(self._kinds) * _READINGS)
