@@ -45,8 +45,15 @@ def _with_uplink(document, rng):
     if isinstance(link.get("latency_ms"), dict):  # Its keys name the old ends.
         link["latency_ms"] = max(link["latency_ms"].values())
     link |= {"between": ends} if "between" in link else {"from": ends[0], "to": ends[1]}
+    if any(_shares_queue(link, other) and link.get("topics") != other.get("topics") for other in links):
+        return None  # The language has no such links (MOM206), so the reference does not define them.
     safer["links"].append(link | {"id": "further"})
     return safer
+
+
+def _shares_queue(link, other):
+    """Return whether two federation links read one queue at their upstream."""
+    return link.get("kind") == other.get("kind") == "federation" and set(ends_of(link)) == set(ends_of(other))
 
 
 def _with_replica(design, rng):
@@ -148,7 +155,8 @@ def main():
             if errors:
                 totals["violations"] += 1
                 print(f"{name} {seed}: {errors[0]}\n{KINDS[name].text_of(safer)}")
-    print(", ".join(f"{count} {name}" for name, count in totals.items()))
+        print(f"{totals[name]} safer {name} files")
+    print(f"{totals['violations']} violations")
     return bool(totals["violations"])
 
 

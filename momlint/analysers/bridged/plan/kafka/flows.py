@@ -22,7 +22,7 @@ from momlint.model.topology.covering import TopicIndex, as_expression, overlap
 from momlint.model.topology.resolved import Link
 
 _REFRESH_SECONDS: Final = 30
-_EXPRESSIONS_OF_ROWS: Final = "<the filters, with [.] for a dot and .* for a star>"
+_EXPRESSIONS_OF_ROWS: Final = "<each flow's filters, with [.] for a dot and .* for a star>"
 
 
 def planned_flows(design: Design, uses: TopicUses, clusters: Sequence[PlannedCluster]) -> Iterator[PlannedFlow]:
@@ -75,10 +75,10 @@ def filter_settings(design: Design) -> Iterator[Setting]:
         is_from_table = any(_groups_rows(design, link) for link in links)
         settings = facts.MIRROR_TOPICS, facts.MIRROR_EXCLUDED_TOPICS
         for setting, expressions in zip(settings, _filters_of(design, links), strict=True):
-            named = setting._replace(name=f"{flow}.{setting.name}")
             if is_from_table and expressions:
-                yield from named.needed(scope, _EXPRESSIONS_OF_ROWS)
+                yield from setting.needed(scope, _EXPRESSIONS_OF_ROWS)
             elif any(each.expression != (expression_in(each.written) or each.written) for each in expressions):
+                named = setting._replace(name=f"{flow}.{setting.name}")
                 yield from named.needed(scope, ",".join(each.expression for each in expressions))
 
 
