@@ -13,6 +13,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from copy import deepcopy
 from functools import partial
+from itertools import combinations
 from random import Random
 from typing import NamedTuple
 
@@ -56,6 +57,20 @@ def _shares_queue(link, other):
     return link.get("kind") == other.get("kind") == "federation" and set(ends_of(link)) == set(ends_of(other))
 
 
+def _with_flow(design, rng):
+    """Add a link between two clusters that have none. It follows their order, as the reference allows no loop."""
+    safer = deepcopy(design)
+    links = safer.get("links", ())
+    linked = {tuple(ends_of(link)) for link in links}
+    names = [name for name in cluster_generator.NAMES if any(name in ends for ends in linked)]
+    pairs = [pair for pair in combinations(names, 2) if pair not in linked]
+    if not pairs:
+        return None
+    source, target = rng.choice(pairs)
+    links.append(deepcopy(rng.choice(links)) | {"id": "further", "from": source, "to": target})
+    return safer
+
+
 def _with_replica(design, rng):
     """Add one or two members to a cluster, in its own zones or in new ones. A topic may get a replica there too."""
     safer = deepcopy(design)
@@ -93,9 +108,9 @@ class Kind(NamedTuple):
     text_of: Callable = bridged_comparison.text_of
 
 
-def _sound(generate, seed):
-    """Return a sound file of a generator whose odd seeds have a fault."""
-    return generate(2 * seed)
+def _design(product, seed):
+    """Return a sound design. Only the odd seeds of the generators have a fault."""
+    return cluster_generator.generate(product, 2 * seed)
 
 
 KINDS = {
@@ -106,13 +121,11 @@ KINDS = {
         routed_series.checked,
         routed_series.text_of,
     ),
-    "bridged": Kind(partial(_sound, bridged_generator.generate), (_with_uplink,)),
-    **{
-        product: Kind(
-            partial(_sound, partial(cluster_generator.generate, product)), (_with_replica, _with_replica, _with_uplink)
-        )
-        for product in cluster_generator.PRODUCTS
-    },
+    "bridged": Kind(lambda seed: bridged_generator.generate(2 * seed), (_with_uplink,)),
+    "kafka": Kind(partial(_design, "kafka"), (_with_replica, _with_flow)),
+    "rabbitmq": Kind(partial(_design, "rabbitmq"), (_with_replica, _with_flow)),
+    # The reference defines one supercluster with a tree of leaf nodes, which has no room for a further link.
+    "nats": Kind(partial(_design, "nats"), (_with_replica,)),
 }
 
 
