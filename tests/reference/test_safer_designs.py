@@ -6,7 +6,6 @@ from hypothesis import strategies as st
 
 from momlint.cli.checking.check import exit_code
 from tests.reference.safer_designs import KINDS, violations
-from tests.reference.test_clusters import ENTRY, STANDBY
 from tests.support.budget import SCALE
 
 
@@ -31,7 +30,14 @@ def test_a_harmless_addition_never_fails_a_run(name, seed, rng):
 )
 def test_a_cluster_that_outgrows_its_fallback_gets_a_note(failures):
     kind = KINDS["kafka"]
-    design = STANDBY | {"topics": {"orders": ENTRY}, "failures": failures}
+    design = {
+        "momlint": 1,
+        "routing": {"product": "kafka"},
+        "brokers": {f"{name}-{number}": {"cluster": name} for name in ("east", "west") for number in (1, 2, 3)},
+        "links": [{"id": "mirror", "from": "east", "to": "west"}],
+        "topics": {"orders": {"publishers": ["east"], "subscribers": ["east"], "replicas": 3}},
+        "failures": failures,
+    }
     assert not kind.has_fault(design)
     report = kind.check(design)
     assert (report.verdict.status, exit_code(report, "error")) == ("proved", 0)
