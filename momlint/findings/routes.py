@@ -13,8 +13,8 @@ class RouteSet(NamedTuple):
     subscriber: str = ""
     publishers: int = 0
     brokers: Sequence[str] = ()
-    #: Whether it is a hop of a loop or a duplicate. `topic` is then the link's filter, which only format 1 records.
-    is_hop: bool = False
+    #: Whether only format 1 records its `topic`, such as the filter of a loop's hop. A repair can change that name.
+    has_old_topic: bool = False
 
 
 class PackedRoutes(NamedTuple):
@@ -65,6 +65,10 @@ class RecordedSubset(NamedTuple):
 
 class Subset(Protocol):
     """Some of the topics of a filter, under the names that their publisher uses. See `LostTopics`."""
+
+    def __hash__(self) -> int:
+        """Return a hash, so that the routes which share a subset can share its comparison."""
+        ...
 
     def recorded(self) -> RecordedSubset:
         """Return the form for a baseline."""

@@ -413,7 +413,7 @@ def of_routes(parts: Sequence[RoutePart]) -> ShownFaults:
 
     details: dict[tuple[str, str], list[Detail]] = defaultdict(list)
     detailed_routes: dict[tuple[str, str], frozenset[str]] = {}
-    further_topics, has_packed = set(), any(isinstance(part, PackedRoutes) for part in parts)
+    further_topics, has_packed = set[str](), any(isinstance(part, PackedRoutes) for part in parts)
     for part in parts:
         if isinstance(part, DetailedRoutes) and not (part.subscriber or part.routes.publishers or part.subset):
             further_topics.add(masked(part.topic))
@@ -427,23 +427,23 @@ def of_routes(parts: Sequence[RoutePart]) -> ShownFaults:
         if has_packed:
             senders[key[1]] = detailed_routes[key].union(senders.get(key[1], ()))
 
-    topics, hop_filters = set(), set()
+    topics, old_topics = set[str](), set[str]()
     routes: dict[tuple[str, str], frozenset[str]] = {}
     for plain in _route_sets(parts):
         topic, subscriber, publishers = masked(plain.topic), masked(plain.subscriber), names_of(plain)
-        (hop_filters if plain.is_hop else topics).add(topic)
+        (old_topics if plain.has_old_topic else topics).add(topic)
         if not publishers:
             continue
         _add_routes(routes, topic, publishers, [subscriber])
-        key = "" if plain.is_hop else topic, subscriber
-        if not (topic or plain.is_hop) and publishers <= senders.get(subscriber, frozenset()):
+        key = "" if plain.has_old_topic else topic, subscriber
+        if not (topic or plain.has_old_topic) and publishers <= senders.get(subscriber, frozenset()):
             continue  # The details have these routes, and also name their topics.
         if rest := publishers - detailed_routes[key] if key in detailed_routes else publishers:
             details[key].append(Detail(rest))
             _add_routes(detailed_routes, key[0], rest, [subscriber])
     detailed_topics = topics.union(further_topics, (topic for topic, _ in details))
     detailed = ShownFaults(frozenset(detailed_topics - {""}), detailed_routes, details=dict(details))
-    return ShownFaults(frozenset((topics | hop_filters) - {""}), routes, detailed=detailed)
+    return ShownFaults(frozenset((topics | old_topics) - {""}), routes, detailed=detailed)
 
 
 def _route_sets(parts: Sequence[RoutePart]) -> Iterator[RouteSet]:

@@ -80,7 +80,8 @@ def _routes(topology: Topology, topic: Topic, client: object, *, forbids: bool) 
     publishers = [topology.brokers[number].id for number in topic.named_publishers]
     publishers += (end.name for end in topic.clients_in("publishers"))
     subscribers = [topology.brokers[number].id for number in (*topic.named_subscribers, *topic.wildcard_subscribers)]
-    subscribers += (end.name for end in (*topic.named_queues, *topic.clients_in("subscribers")))
+    subscribers += (queue.name for queue in topic.named_queues)
+    subscribers += (end.name for end in topic.clients_in("subscribers"))
     if forbids:
         subscribers = [""]
     elif client in subscribers:

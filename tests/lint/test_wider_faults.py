@@ -125,6 +125,15 @@ failures: {tolerate: {brokers: 1, among: [hub]}}@
 topics:
   audit: {publishers: [east], subscribers: [lake]}
 """
+UNPROTECTED = """\
+momlint: 1
+routing: {product: mosquitto}
+brokers: [east, lake, pond]
+links: [{between: [east, lake]}, {between: [lake, pond]}]
+failures: {tolerate: {links: 1}, unprotected: [pond]}@
+topics:
+  audit: {publishers: [east], subscribers: [lake]}
+"""
 RING = """\
 momlint: 1
 brokers: [east, hub, lake, pond]
@@ -167,6 +176,7 @@ CASES = {
     "store": (STORE, "MOM504", ("[east, west]", "[east, north]"), "`north`", ("[east, west]", "[west]")),
     "routed": (ROUTED, "MOM502", SUBSCRIBER, "`pond`", ("[east, hub], [hub, lake]", "[hub, lake], [east, hub]")),
     "two failures": (RING, "MOM502", SUBSCRIBER, "`pond`", ("[east, hub], [hub, lake]", "[hub, lake], [east, hub]")),
+    "beyond an uplink": (UNPROTECTED, "MOM502", SUBSCRIBER, "`pond`", ("[east, lake, pond]", "[pond, lake, east]")),
     "two names": (TWO_NAMES, "MOM804", ("plant/debug/#", "plant/+/#"), "`plant/x`", NARROWER_DEBUG),
 }  # fmt: skip
 

@@ -2,7 +2,7 @@
 
 - ``alone``: accepting one finding, in any way, hides no other fault.
 - ``wider``: if an edit widens a fault, neither a baseline nor the comments of a base hide that.
-  If an edit only removes a client or reorders the links, they still hide everything.
+  If an edit only removes a client, they still hide everything. So does a baseline if the links are reordered.
 
 python -m tests.reference.acceptance_laws {alone,wider} {bridged,routed} FIRST COUNT
 """
@@ -25,8 +25,17 @@ from tests.deployments.changes.effects.histories import commit
 from tests.reference import bridged_comparison, routed_generator, routed_series
 from tests.reference.bridged import ROLES, Reference
 from tests.reference.bridged_flow import TooLarge
-from tests.reference.bridged_generator import add_route, generate
-from tests.reference.bridged_networks import LINK_FILTERS, add_further_link, any_broker, remove_link, spelt
+from tests.reference.bridged_generator import CLIENT_EDITS, FAILURE_EDITS, add_route, switched_on
+from tests.reference.bridged_networks import (
+    LINK_FILTERS,
+    NETWORK_EDITS,
+    add_further_link,
+    any_broker,
+    remove_link,
+    skeleton,
+    spelt,
+)
+from tests.reference.bridged_topics import SEPARATORS
 from tests.reference.routed import RoutedNetwork
 from tests.support.repositories import run
 
@@ -49,7 +58,8 @@ CODES = {
 #: These rules report no fault of a required route. MOM306 grows if a route is no longer required, and MOM402 lists the
 #: failures without a scenario in the order of the links.
 OTHER_FAULTS = {"MOM306", "MOM402"}
-TRIES = 30
+#: The tries to find a fitting edit, and the most edits of one kind in a bridged file.
+TRIES, MAX_EDITS = 15, 3
 
 
 # Edits
@@ -105,8 +115,17 @@ class Bridged:
 
     @staticmethod
     def document(seed):
-        document = generate(2 * seed + 1)
-        return {key: value for key, value in document.items() if key not in ("rules", "specs")}
+        """Return a small file with clients. The reference follows it again for each edit."""
+        rng = Random(f"file {seed}")
+        document = skeleton(rng)
+        if rng.random() < 0.3:
+            document["routing"]["syntax"] = rng.choice([*SEPARATORS])
+        for edit in switched_on(NETWORK_EDITS, rng)[:MAX_EDITS]:
+            edit(document, rng)
+        edits = [add_route, *switched_on(CLIENT_EDITS, rng)[:MAX_EDITS], *switched_on(FAILURE_EDITS, rng)[:1]]
+        for edit in edits:
+            edit(document, rng)
+        return document
 
     @staticmethod
     def faults(*documents):
@@ -155,7 +174,11 @@ class Routed:
 
 
 def _further(new, old):
-    """Return the faults that only `new` has. A message that was lost before cannot be late too."""
+    """Return the faults that only `new` has.
+
+    A message that was lost before cannot be late too. Nor is its loss new if a listed subscription had it there.
+    """
+    new = {fault for fault in new if (fault[0], None, *fault[2:]) not in old}
     lost = {fault[1:] for fault in old if fault[0] == "loss"}
     return {fault for fault in new - old if fault[0] != "budget" or fault[1:] not in lost}
 
@@ -275,7 +298,10 @@ def alone(kind, seed, way):
     """Accept each of two findings in turn. The other findings must stay, and so must each other family of faults."""
     rng = Random(f"alone {seed}")
     document = faulty_file(kind, seed, rng)
-    text, (faults,) = kind.text_of(document), kind.faults(document)
+    try:
+        text, (faults,) = kind.text_of(document), kind.faults(document)
+    except TooLarge:
+        return "skipped", []
     with _in_empty_folder():
         findings = _reported(text)
     if not (findings and _is_valid(findings)):
@@ -310,16 +336,22 @@ def wider(kind, seed, way):
         return {fault[0] for fault in _further(new, old)} & {fault[0] for fault in old}
 
     widened = _edited(kind, document, rng, kind.edits, widens)
-    narrowed = _edited(kind, document, rng, [_remove_client, _reorder_links], lambda old, new: new <= old)
+    # A comment belongs to one line, and the order of the links decides the line of a loop.
+    harmless = [_remove_client, _reorder_links] if way == "baseline" else [_remove_client]
+    narrowed = _edited(kind, document, rng, harmless, lambda old, new: new <= old)
     with _in_empty_folder():
-        if widened is None or not _is_valid(_reported(text)) or not (check := _accepting_all(way, text)):
+        findings = _reported(text) if widened else []
+        if not (widened and _is_valid(findings) and (check := _accepting_all(way, text))):
             return "skipped", []
         lines = []
         if not check(kind.text_of(widened[0])):
             further = min(_further(widened[2], widened[1]), key=str)
             lines.append(f"{way}: a wider {further[0]} is hidden: {further[1:]}")
         if narrowed is not None:
-            codes = {finding.code for finding in check(kind.text_of(narrowed[0]))} - OTHER_FAULTS
+            # A repair can reveal a finding of another kind, for which the repaired one stood.
+            kinds = {(finding.code, finding.reason) for finding in findings} | {("MOM858", "suppressed-fault-widened")}
+            reported = {(finding.code, finding.reason) for finding in check(kind.text_of(narrowed[0]))}
+            codes = {code for code, _ in reported & kinds} - OTHER_FAULTS
             prefixes = tuple(prefix for prefixes in CODES.values() for prefix in prefixes)
             if codes := sorted(code for code in codes if code.startswith((*prefixes, "MOM858"))):
                 lines.append(f"{way}: a narrower fault is reported: {' and '.join(codes)}")

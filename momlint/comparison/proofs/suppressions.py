@@ -85,8 +85,10 @@ def wider_faults(
         severity = with_severity(replace(finding, severity=severity), options.severities).severity
         if finding.meaning.role is FindingRole.GAP:
             severity = Severity.ERROR  # The change adds a requirement that cannot be proved.
+        # A latent fault grows if a route is no longer required. Such advice concerns no proof.
+        is_advice = severity is Severity.NOTE or (severity is Severity.WARNING and not finding.meaning.affects_verdict)
         shown = faults_of(finding)
-        if is_new or not entries <= old_entries or severity is Severity.NOTE or shown is None:
+        if is_new or not entries <= old_entries or is_advice or shown is None:
             continue
         fault = shown.first_beyond(accepted.get(_subject(finding, ()), _NOTHING))
         if fault is not None and (place := (finding.file, finding.span)) not in reported:

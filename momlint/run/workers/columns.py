@@ -220,7 +220,7 @@ def _routes_to_json(parts: Sequence[RoutePart]) -> str:
         number = numbers[id(part.brokers)]
         if isinstance(part, RouteSet):
             detail = (given.scenario, given.subset and given.subset.data()) if isinstance(given, DetailedRoutes) else ()
-            items.append((number, f"{part.publishers:x}", part.topic, part.subscriber, part.is_hop, *detail))
+            items.append((number, f"{part.publishers:x}", part.topic, part.subscriber, part.has_old_topic, *detail))
         else:
             items.append((number, part.pairs.hex()))
     return json.dumps([lists, items, blocked])
@@ -234,8 +234,8 @@ def _routes_from_json(text: str) -> tuple[RoutePart, ...]:
         if not rest:
             parts.append(PackedRoutes(bytes.fromhex(digits), brokers[number]))
             continue
-        topic, subscriber, is_hop, *detail = rest
-        routes = RouteSet(topic, subscriber, int(digits, 16), brokers[number], is_hop)
+        topic, subscriber, has_old_topic, *detail = rest
+        routes = RouteSet(topic, subscriber, int(digits, 16), brokers[number], has_old_topic)
         parts.append(_detailed(routes, *detail) if detail else routes)
     if blocked:
         from momlint.analysers.bridged.deliveries.blocked_topics import BlockedTopics

@@ -43,9 +43,14 @@ class LostRoutes:
             drafts.append(self._interruption(scenario, verdict, interrupted))
         interrupted_owners = {self._owner_of(key) for key, _ in interrupted}
         cut: _Routes = {}
+        covered: _Routes = {}
         for (key, subscriber), publishers in self._interrupted(scenario, verdict.cut_beyond).items():
             if self._owner_of(key) not in interrupted_owners:
                 cut[key, subscriber] = publishers
+            else:
+                covered[key, subscriber] = publishers
+        if covered:  # MOM502 stands for these routes too.
+            drafts[0] = replace(drafts[0], faults=[*drafts[0].faults, *verdict.details_of("MOM803", covered)])
         if cut:
             (_, subscriber), publishers = next(iter(cut.items()))
             draft = cut_beyond_uplink(scenario, next(members_of(publishers)), scenario.net.owners[subscriber.broker])

@@ -10,6 +10,7 @@ from typing import Final
 
 from momlint.analysers.bridged.matching.patterns import whole
 from momlint.analysers.bridged.model.form import BridgedNetwork
+from momlint.analysers.bridged.model.needs import overlapping_filter
 from momlint.analysers.bridged.model.topic_subsets import TopicSubset
 from momlint.analysers.bridged.propagation.outcomes import AnalysedClass, Outcomes
 from momlint.analysers.bridged.search.subscribers import reading_entries
@@ -25,7 +26,9 @@ def hops_of(net: BridgedNetwork, steps: Iterable[Step]) -> Iterator[TopicRoutes]
     for step in steps:
         arc = net.arcs[step.arc]
         written = arc.entries[step.entry].given
-        yield RouteSet(written.filter if written else "", net.names[arc.head], 1 << arc.tail, net.names, is_hop=True)
+        yield RouteSet(
+            written.filter if written else "", net.names[arc.head], 1 << arc.tail, net.names, has_old_topic=True
+        )
 
 
 def topics_of(outcomes: Outcomes, topic_class: TopicClass) -> list[TopicRoutes]:
@@ -38,14 +41,19 @@ def topics_of(outcomes: Outcomes, topic_class: TopicClass) -> list[TopicRoutes]:
     publisher = 1 << origin if outcomes.reduction is None else 0
     faults: list[TopicRoutes] = []
     for need in net.published_index.along(origin, example):
-        if need.pattern is not None and outcomes.classes.sets.matches(whole(need.pattern), example):
+        if need.pattern is None or not outcomes.classes.sets.matches(whole(need.pattern), example):
+            continue
+        if overlapping_filter(net.topology, need.name):  # The entry that shares its publishers has these topics too.
+            faults.append(RouteSet(need.name, has_old_topic=True))
+        else:
             faults += RouteSet(need.name), DetailedRoutes(RouteSet(need.name, "", publisher, net.names), subset)
-    return faults or [DetailedRoutes(RouteSet(""), subset)]
+    is_declared = any(isinstance(fault, DetailedRoutes) for fault in faults)
+    return faults if is_declared else [*faults, DetailedRoutes(RouteSet(""), subset)]
 
 
 def subscriber_at(net: BridgedNetwork, key: str, broker: int) -> TopicRoutes:
     """Return the subscriber of an entry at a broker. An empty `key` stands for ``subscriptions``."""
-    return DetailedRoutes(RouteSet(key or _LISTED, net.names[broker]))
+    return DetailedRoutes(RouteSet(overlapping_filter(net.topology, key) or key or _LISTED, net.names[broker]))
 
 
 def flooded_subscribers(outcomes: Outcomes, analysed: AnalysedClass, entries: frozenset[str]) -> Iterator[TopicRoutes]:
