@@ -27,11 +27,15 @@ class FilterMistake(NamedTuple):
         return Draft("MOM102", place, self.message, self.help)
 
 
-def filter_mistake(text: str, syntax: Syntax) -> FilterMistake | None:
-    """Return the mistake of a filter that no broker accepts, or None. One for another protocol gets MOM806 instead."""
+def filter_mistake(text: str, syntax: Syntax, *, is_own_syntax: bool = True) -> FilterMistake | None:
+    """Return the mistake of a filter that no broker accepts, or None. One for another protocol gets MOM806 instead.
+
+    A syntax that is not the topology's own only supplies the wildcards, and does not limit the names.
+    """
     if foreign_signs(text, syntax):
         return None
-    return regex_mistake(text, syntax) or wildcard_mistake(text, syntax) or _name_mistake(text, syntax)
+    mistake = regex_mistake(text, syntax) or wildcard_mistake(text, syntax)
+    return mistake or (_name_mistake(text, syntax) if is_own_syntax else None)
 
 
 def regex_mistake(text: str, syntax: KeySyntax) -> FilterMistake | None:
@@ -60,14 +64,14 @@ def wildcard_mistake(text: str, syntax: KeySyntax) -> FilterMistake | None:
     return None
 
 
-def prefix_mistake(prefix: str, syntax: Syntax) -> FilterMistake | None:
-    """Return the mistake of a prefix with which no topic can start, or None."""
+def prefix_mistake(prefix: str, syntax: Syntax, *, is_own_syntax: bool = True) -> FilterMistake | None:
+    """Return the mistake of a prefix with which no topic can start, or None. See `filter_mistake`."""
     facts = SYNTAXES[syntax]
     # The last level of a prefix is not complete, and neither is the empty one after a final separator.
     parts = prefix if facts.reserves_signs else facts.split(prefix)[:-1]
     if not facts.wildcards.isdisjoint(parts):
         return FilterMistake(phrase("wildcard-in-prefix", prefix=prefix), "remove the wildcard")
-    return _name_mistake(prefix.removesuffix(facts.separator), syntax) if prefix else None
+    return _name_mistake(prefix.removesuffix(facts.separator), syntax) if prefix and is_own_syntax else None
 
 
 def _name_mistake(text: str, syntax: Syntax) -> FilterMistake | None:

@@ -76,3 +76,7 @@ topics:
   "{key}": {{publishers: [x], subscribers: [y]}}
 """
     assert (momlint.check_text(text, "topology.yaml", engine="graph").verdict.status == "proved") == is_valid
+
+
+def test_the_syntax_of_one_link_does_not_limit_the_names_of_the_topology():
+    assert not input_errors("mqtt", "a/*", link=", syntax: kafka, topics: [q, {filter: TEXT, add: b/}]")

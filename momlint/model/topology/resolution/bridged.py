@@ -90,14 +90,15 @@ def _drop_invalid(context: ResolutionContext, syntax: Syntax, filters: Sequence[
 def _written_mistakes(entry: LinkFilter | Interest, default: Syntax) -> Iterator[Draft]:
     """Yield a finding for each text of an entry that its syntax refuses."""
     syntax = entry.syntax or default
-    if mistake := filter_mistake(entry.filter, syntax):
+    if mistake := filter_mistake(entry.filter, syntax, is_own_syntax=syntax == default):
         yield mistake.at(entry.place)
     if not isinstance(entry, LinkFilter):
         return
     for key, prefix in (("strip", entry.strip), ("add", entry.add)):
-        if mistake := prefix_mistake(prefix, syntax):
+        if mistake := prefix_mistake(prefix, syntax, is_own_syntax=syntax == default):
             yield mistake.at(entry.place.below(key))
-    if entry.to and (mistake := filter_mistake(entry.to, entry.to_syntax or syntax)):
+    to_syntax = entry.to_syntax or syntax
+    if entry.to and (mistake := filter_mistake(entry.to, to_syntax, is_own_syntax=to_syntax == default)):
         yield mistake.at(entry.place.below("to"))
 
 
