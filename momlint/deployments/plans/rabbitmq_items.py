@@ -10,6 +10,7 @@ import json
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import partial
+from itertools import product
 from typing import Final
 
 from momlint.analysers.bridged.plan.rabbitmq import record
@@ -36,6 +37,8 @@ from momlint.model.recorded_plan import RecordedPlan, Values, is_retired
 _LIMITS: Final = [setting.name for key in LIMIT_KEYS if (setting := QUEUE_RULES["rabbitmq"].setting(key))]
 #: How often an object has been added. The job removes an object once for each time.
 _ADDITIONS: Final = "additions"
+#: The nodes that a cluster got after its first rendering, in the order in which they join.
+_ADDED_NODES: Final = "added"
 #: The kinds that the job removes, in its order, each with its section in the design. A link without a user cannot
 #: restore what the later steps remove.
 _REMOVED: Final = {
@@ -51,11 +54,13 @@ _FEDERATION_ROUTE: Final = "federation route"
 
 
 def _other_nodes(change: Difference) -> Outcome:
-    """Refuse a new node. A removed one is a lost volume, which every product refuses."""
-    if {*change.new["nodes"]} <= {*change.old["nodes"]}:
-        return NOTHING
-    reason = f"a new node of `{change.name}` could form a cluster of its own"
-    return Outcome(Effect.REFUSED, reason, f"keep its present nodes, or {NEW_FOLDER}")
+    """Accept a new node. A removed one is a lost volume, which every product refuses."""
+    # A single node has only the first label of its host in its name, and a node of a cluster has all of them.
+    for old, new in product(change.old["nodes"], change.new["nodes"]):
+        if new.startswith(f"{old}.") and old not in change.new["nodes"]:
+            reason = f"the node `{old}` would become `{new}`, and start without its data"
+            return Outcome(Effect.REFUSED, reason, f"keep it as the only node, or {NEW_FOLDER}")
+    return NOTHING
 
 
 def _other_type(change: Difference) -> Outcome:
@@ -90,7 +95,7 @@ def _queue(name: str) -> str:
     return f"the queue `{queue}` at `{broker}`"
 
 
-_NODES: Final = Kind("cluster", "brokers", NOTHING, NOTHING, {"nodes": _other_nodes})
+_NODES: Final = Kind("cluster", "brokers", NOTHING, NOTHING, {"nodes": _other_nodes, _ADDED_NODES: NOTHING})
 _PLUGIN: Final = Kind(record.PLUGIN, "links", NOTHING, NOTHING)
 _EXCHANGE: Final = Kind(record.EXCHANGE, "topics", NOTHING, NOTHING)
 _QUEUE_FIELDS: Final[Mapping[str, Rule]] = {
@@ -122,7 +127,8 @@ class BrokerItems:
     def of(self, definitions: Definitions, nodes: Sequence[str], users: Iterable[str], place: Place) -> Iterator[Item]:
         """Yield the items of a broker with some `nodes`."""
         name_of = partial(item_name, definitions.name)
-        yield Item(_NODES, name_of(), {"nodes": sorted(nodes)}, place)
+        added = added_nodes(self._earlier, definitions.name, nodes)
+        yield Item(_NODES, name_of(), {"nodes": sorted(nodes), **({_ADDED_NODES: added} if added else {})}, place)
         yield from (Item(_PLUGIN, name_of(plugin), {"enabled": True}, place) for plugin in sorted(definitions.plugins))
         for name, exchange in definitions.exchanges.items():
             alternate = {} if exchange.alternate is None else {"alternate": exchange.alternate}
@@ -173,6 +179,15 @@ class BrokerItems:
             if use.durable and (old is None or is_retired(old)) and topics_overlap(use.topics, topics):
                 return True
         return False
+
+
+def added_nodes(earlier: RecordedPlan, broker: str, nodes: Sequence[str]) -> list[str]:
+    """Return those of a broker's `nodes` that its first rendering lacked, from the oldest. Any of them may be new."""
+    old = earlier.get(_NODES.noun, {}).get(item_name(broker))
+    if old is None:
+        return []
+    known = [node for node in old.get(_ADDED_NODES, ()) if node in nodes]
+    return [*known, *(node for node in nodes if node not in old["nodes"])]
 
 
 def _queue_values(definitions: Definitions, name: str, queue: Queue) -> Values:

@@ -1,7 +1,8 @@
 """Lists the images of the written projects, and the release of each program in them.
 
-The trials run these releases. If no package registry has one, they run its `Program.substitute`. The comment above
-that image then records the upstream changes between the two releases. Read them again when you change either.
+The trials run these releases. If neither Debian 12, conda-forge, Maven nor Go has one, they run
+its `Program.substitute`. The comment above that image then records the upstream changes between the two releases.
+Read them again when you change either.
 
 ``scripts/tested_release.py`` loads this file before momlint is installed, so it imports only the standard library.
 """
@@ -39,7 +40,12 @@ class Image(NamedTuple):
         return f"{self.repository}:{release or self.release}{variant}"
 
 
-BUSYBOX: Final = Image("busybox", "1.37.0", {"busybox": Program("1.37.0")})
+#: The trials also use Debian 12's BusyBox as the shell and the tools of each Alpine image.
+#:
+#: After 1.35.0, by the titles of the commits to ``ash``, ``awk`` and the other tools that the scripts call: no option
+#: is removed, and no limit is added. ``awk`` has several corrections, as for empty fields and for backslashes in
+#: ``sub``. That reading ends in July 2024, two months before 1.37.0.
+BUSYBOX: Final = Image("busybox", "1.37.0", {"busybox": Program("1.37.0", substitute="1.35.0")})
 
 #: The image has the server, the tools and MirrorMaker.
 KAFKA: Final = Image("apache/kafka", "4.4.0", {"kafka": Program("4.4.0")})

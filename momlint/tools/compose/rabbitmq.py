@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from itertools import pairwise
 from typing import Final
 
 from momlint.analysers.bridged.plan.design import Design, Refusal
@@ -17,7 +19,7 @@ from momlint.analysers.bridged.plan.rabbitmq.refusals import design_refusals, li
 from momlint.analysers.bridged.plan.servers import Server, all_servers, servers_of
 from momlint.base.phrasing import counted, listed
 from momlint.deployments.plans.items import Item, Kind
-from momlint.deployments.plans.rabbitmq_items import BrokerItems, retired_objects
+from momlint.deployments.plans.rabbitmq_items import BrokerItems, added_nodes, retired_objects
 from momlint.deployments.plans.rabbitmq_routes import DurableRoutes
 from momlint.model.facts.images import RABBITMQ
 from momlint.model.topology.exchanges import Exchanges, exchanges_of
@@ -50,6 +52,9 @@ _OWN_FILES: Final = ("rabbitmq.conf", "definitions.json", "retired.json", "enabl
 _JOB_SCRIPT: Final = Mount("apply-plan.sh", "/setup/apply-plan.sh")
 _JOB_PROGRAM: Final = Mount("apply_plan.erl", "/setup/apply_plan.erl")
 _JOB_TLS: Final = Mount("operator_tls.config", f"{_CONFIG_FOLDER}/{_TLS_FILE}")
+#: The files that all added nodes share.
+_JOIN_SCRIPT: Final = Mount("join-cluster.sh", "/setup/join-cluster.sh")
+_JOIN_SETTINGS: Final = Mount("join-cluster.conf", f"{_CONFIG_FOLDER}/conf.d/50-join-cluster.conf")
 #: A node reads ``conf.d`` after ``rabbitmq.conf``, and the last value of a setting wins.
 _OWNER_FILE: Final = Mount(f"{OWNER_FOLDER}/rabbitmq.conf", f"{_CONFIG_FOLDER}/conf.d/90-overrides.conf")
 _INTER_NODE_TLS: Final = f"-proto_dist inet_tls -ssl_dist_optfile {_CONFIG_FOLDER}/{_TLS_FILE}"
@@ -92,7 +97,12 @@ def project(design: Design, numbers: Numbers) -> Project:
         servers = servers_of(design, broker)
         ports[definitions.name] = [numbers.port(server.host) for server in servers]
         result.files |= _files(design, definitions, servers, retired[definitions.name])
-        result.services += _services(design, definitions, servers, numbers)
+        predecessors = _predecessors(design, definitions, servers)
+        for service in _services(design, definitions, servers, numbers):
+            after = predecessors.get(service.name)
+            result.services.append(_joining(service, after) if after else service)
+        if predecessors:
+            result.files |= _join_files()
         result.clients += _clients(definitions, servers, ports[definitions.name])
         jobs.append(_job(free_name(f"{definitions.name.lower()}-setup", taken), definitions, servers))
         taken.add(jobs[-1].name)
@@ -198,6 +208,30 @@ def _services(
             # A node opens its port last. `rabbitmq-diagnostics` would start an Erlang VM for each check.
             health_check=["bash", "-c", f": <>/dev/tcp/localhost/{TLS_PORT}"],
         )
+
+
+def _predecessors(design: Design, definitions: Definitions, servers: Sequence[Server]) -> dict[str, str]:
+    """Return the host for which each added node waits. They join one at a time, so that no two new ones meet."""
+    hosts = dict(zip(_node_names(servers), (server.host for server in servers), strict=True))
+    added = added_nodes(design.earlier, definitions.name, [*hosts])
+    founders = [node for node in hosts if node not in added]
+    return {hosts[node]: hosts[before] for before, node in pairwise([*founders[:1], *added])}
+
+
+def _joining(service: Service, after: str) -> Service:
+    """Return a node that starts for the first time only when another runs. ``depends_on`` would delay every start."""
+    return replace(
+        service,
+        entrypoint=["sh", _JOIN_SCRIPT.target],
+        command=["rabbitmq-server"],
+        environment={**service.environment, "JOIN_AFTER": after},
+        mounts=[*service.mounts, _JOIN_SCRIPT, _JOIN_SETTINGS],
+    )
+
+
+def _join_files() -> dict[str, str]:
+    paths = (_JOIN_SCRIPT.path, _JOIN_SETTINGS.path)
+    return {path: rendered(f"rabbitmq/{path}.j2", port=TLS_PORT, data_folder=_DATA_FOLDER) for path in paths}
 
 
 def _job(name: str, definitions: Definitions, servers: Sequence[Server]) -> Service:

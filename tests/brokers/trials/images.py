@@ -227,6 +227,7 @@ def _rabbitmq() -> Image:
         "/etc/rabbitmq/conf.d/10-defaults.conf": "loopback_users.guest = false\nlog.console = true\n",
         "/etc/rabbitmq/enabled_plugins": "[rabbitmq_management,rabbitmq_prometheus].\n",
         **dict.fromkeys(["/var/lib/rabbitmq", "/var/log/rabbitmq", "/dev/shm"]),
+        f"{_PROGRAMS}/docker-entrypoint.sh": _script(),
         "/client/bin/python3": _script("env", f"PYTHONPATH={pika.parent}", str(Path(sys.executable).resolve())),
     }
     path = f"{rabbitmq.programs()}:{installation}/bin:{_PATH}"

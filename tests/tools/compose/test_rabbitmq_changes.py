@@ -295,13 +295,55 @@ def test_a_shared_queue_gets_the_most_replicas_of_its_entries(sizes):
         assert folder.arguments("hub", queue)["x-quorum-initial-group-size"] == 5
 
 
-def test_a_classic_queue_and_the_nodes_of_a_cluster_stay_as_they_are():
+def test_a_classic_queue_cannot_get_further_replicas():
     pair = {"hub-1": {"cluster": "hub"}, "hub-2": {"cluster": "hub"}}
     assert Folder([], {"a.#": route("hub")}, pair).change([], {"a.#": route("hub", replicas=2)}, pair) == [
         "REFUSED: the queue `a` at `hub` is a classic queue, and cannot become a quorum queue"
     ]
-    assert Folder([], {"a.#": route("hub")}, pair).change([], {"a.#": route("hub", replicas=1)}, CLUSTER) == [
-        "REFUSED: a new node of `hub` could form a cluster of its own"
+
+
+def nodes(*numbers, host="hub-{}"):
+    return {host.format(number): {"cluster": "hub"} for number in numbers} | {"shop": {}}
+
+
+@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize(("before", "queue_type"), [((1,), "classic"), ((1, 2), "classic"), ((1, 2, 3), "quorum")])
+def test_a_cluster_grows_and_its_queues_keep_their_type(kind, before, queue_type):
+    links, topics = [link(kind, ends="hub shop")], {"sales.#": route("hub", "hub shop")}
+    folder = Folder(links, topics, nodes(*before))
+    upstreams = folder.section("shop", "parameters")
+    assert folder.change(links, topics | {"stock.#": route("hub")}, nodes(1, 2, 3, 4, 5)) == []
+    types = {queue["name"]: queue["arguments"]["x-queue-type"] for queue in folder.section("hub", "queues")}
+    assert types == {"sales": queue_type, "stock": "quorum", **({"to-shop": queue_type} if kind == "shovel" else {})}
+    for old, new in zip(upstreams, folder.section("shop", "parameters"), strict=True):
+        assert old["value"].get("queue-type") == new["value"].get("queue-type")
+
+
+def test_added_nodes_join_one_at_a_time_whichever_rendering_runs():
+    def predecessors():
+        services = yaml.safe_load(folder.files["compose.yaml"])["services"]
+        return {name: own["environment"]["JOIN_AFTER"] for name, own in services.items() if "entrypoint" in own}
+
+    folder = Folder([link()], brokers=nodes(3, 4))
+    assert predecessors() == {}
+    assert "join-cluster.sh" not in folder.files
+    assert folder.change([link()], brokers=nodes(3, 4, 5)) == []
+    assert folder.change([link()], brokers=nodes(1, 2, 3, 4, 5)) == []
+    assert predecessors() == {"hub-5": "hub-3", "hub-1": "hub-5", "hub-2": "hub-1"}
+
+
+def test_a_grown_folder_is_checked_against_its_design(run):
+    for numbers in ((1, 2, 3), (1, 2, 3, 4, 5)):
+        result = render(run, text_of([link()], brokers=nodes(*numbers)))
+        assert result.code == 0
+        assert "checked them against the design" in result.out
+        assert "Not checked" not in result.out
+
+
+def test_a_single_node_with_a_long_host_name_cannot_grow():
+    folder = Folder([link()], brokers=nodes(1, host="hub-{}.example"))
+    assert folder.change([link()], brokers=nodes(1, 2, 3, host="hub-{}.example")) == [
+        "REFUSED: the node `rabbit@hub-1` would become `rabbit@hub-1.example`, and start without its data"
     ]
 
 

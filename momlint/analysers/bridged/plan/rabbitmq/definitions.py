@@ -125,10 +125,10 @@ class Plan:
 
     def _add_subscribers_queue(self, queue: SubscriberQueue, name: str) -> None:
         definitions = self.brokers[queue.broker]
-        replicas = (
-            queue.replicas if queue.has_stated_replicas else self._raised_in_cluster(queue.broker, queue.replicas)
-        )
         for address in self._exchanges.matching(queue.filter):
+            replicas = queue.replicas
+            if not (queue.has_stated_replicas or self._earlier[queue.broker].has_classic_queue(address.queue or name)):
+                replicas = self._raised_in_cluster(queue.broker, replicas)
             self._add_queue(queue.broker, address.queue or name, queue.place, replicas)
             if address.queue is None:
                 self._declare([queue.broker], address.exchange, queue.place)
@@ -149,7 +149,8 @@ class Plan:
         return len(servers_of(self._design, broker)) >= _USUAL_REPLICAS
 
     def _link_replicas(self, broker: int) -> int:
-        return self._raised_in_cluster(broker, self.queues.link_replicas(broker))
+        needed = self.queues.link_replicas(broker)
+        return needed if self._earlier[broker].has_classic_links else self._raised_in_cluster(broker, needed)
 
     def _raised_in_cluster(self, broker: int, needed: int) -> int:
         """Return `needed` replicas, but three in place of one if the cluster has three nodes."""

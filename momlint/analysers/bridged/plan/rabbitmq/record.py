@@ -61,6 +61,17 @@ class EarlierBroker:
         queues = (queue.name for queue in self.queues.values() if queue.use.reader == "shovel")
         return {*queues, *self.internal_exchanges}
 
+    def has_classic_queue(self, name: str) -> bool:
+        """Return whether a queue exists, and cannot get further replicas."""
+        return name in self.queues and not self.queues[name].is_quorum
+
+    @cached_property
+    def has_classic_links(self) -> bool:
+        """Return whether links use classic queues here. They keep that type when their cluster grows."""
+        own = [queue for queue in self.queues.values() if queue.use.is_for_link]
+        named = [queue for queue in self.queues.values() if queue.use.reader == "named"]
+        return any(not queue.is_quorum for queue in own or named)
+
     def admits_internal_exchange(self, name: str, alternate: str | None) -> bool:
         """Return whether a new internal exchange can have a name. That of a federation link leads to its queue."""
         is_alike = self.internal_exchanges.get(name, alternate) == alternate

@@ -72,6 +72,8 @@ PACKAGING = Packaging(
         tool_mentions={"rabbitmq-plugins": "(?!)"},
         apis=(f"{__name__}.api:API",),
         launchers="rabbitmq(?:ctl|admin|-server)",
+        # The ``join-cluster.sh`` that ``render`` writes.
+        supervisors=("cac48cdee9f91082266212acc5a8d720168932b965012d3d81f333dbc193180e",),
         queries=rf"rabbitmq(?:ctl|admin){_LISTS}|curl\b.*/api/\w+/",
         # A query of `rabbitmqadmin` for a named object fails if the object does not exist.
         succeeding=rf"(?:command -v|which|type|hash) rabbitmq|rabbitmq(?!admin(?= (?s:.*)name){_LISTS})|nc .*\b1?5672\b"
