@@ -35,7 +35,7 @@ _log = logging.getLogger(__name__)
 def run_on_docker(history: History, *, most: int | None = 0, is_brief: bool = False) -> Outcome:
     """Start each deployment of a history in turn, and interrupt the last.
 
-    `most` is as in `run_series`. A brief trial omits the interruptions, and so does an upgrade.
+    `most` is as in `run_series`. A brief trial omits the interruptions.
     """
     first, *later = history.deployments
     starts, first_logs = [], {}
@@ -53,7 +53,7 @@ def run_on_docker(history: History, *, most: int | None = 0, is_brief: bool = Fa
             brokers = [clients.services_of(broker) for broker in clients.promises.brokers]
             if faults := list(_untidy_containers(project, {name for services in brokers for name in services})):
                 raise BrokenPromiseError("untidy", "; ".join(faults))
-            if not (is_brief or history.is_upgrade):
+            if not is_brief:
                 for services in brokers:
                     trial.try_interruption(f"killed {services[0]}", partial(_kill_and_start, project, services[0]))
                 trial.try_interruption("restart", partial(_compose, project, "restart"))

@@ -89,7 +89,7 @@ test -e /var/lib/kafka/data/meta.properties || exec {java} launch
 """
 #: How often a flow looks for new topics.
 REFRESH_SECONDS = 8
-#: A worker takes over the tasks of a lost one at once, and not after five minutes. An idle one polls less often.
+#: A worker of an earlier release also takes over the tasks of a lost one at once. An idle one polls less often.
 #: MirrorMaker ignores a setting of its workers unless it starts with an alias.
 _MIRROR_TIMEOUTS = """\
 emit.heartbeats.interval.seconds=30

@@ -75,7 +75,7 @@ def test_the_story_of_the_readme(tmp_path):
 @pytest.mark.lengthy
 @pytest.mark.parametrize("product", PRODUCTS)
 def test_a_folder_of_0_12_keeps_its_messages(product, tmp_path):
-    assert_whole(f"pair-0.12:{product}", tmp_path)
+    assert_whole(f"pair-0.12:{product}", tmp_path, is_brief=True)
 
 
 @pytest.mark.release

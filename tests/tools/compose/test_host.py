@@ -58,3 +58,8 @@ def test_kafka_gets_the_option_and_the_logging_file_of_its_release(run, version,
     assert f"--topic orders {option} secrets/" in render(run, KAFKA.format(version=version)).out
     assert f"/mnt/shared/config/{logging_file}" in targets(services()["main"])
     assert Path("deploy", logging_file).is_file()
+
+
+def test_a_flow_does_not_wait_for_a_lost_worker(run):
+    assert render(run, KAFKA.format(version="4.4.0")).code == 0
+    assert "\nlake.scheduled.rebalance.max.delay.ms = 0\n" in Path("deploy/mirrors/main-to-lake.properties").read_text()
