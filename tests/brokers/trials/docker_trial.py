@@ -46,12 +46,16 @@ def run_on_docker(history: History, *, most: int | None = 0, is_brief: bool = Fa
         trial = ChangeTrial(first.designs[-1], clients)
         try:
             trial.start_first(after_up=lambda: first_logs.update(project.logs()))
+            # Compose passes the anonymous volumes of an earlier release on to the new containers.
+            inherited = set(_anonymous_volumes(project)) if history.is_upgrade else set()
             for deployment in later:
                 starts.append(trial.try_change(deployment, interrupts=False))
                 _log.info("%s", starts[-1])
                 trial.try_faults(random.Random(0), most)
             brokers = [clients.services_of(broker) for broker in clients.promises.brokers]
-            if faults := list(_untidy_containers(project, {name for services in brokers for name in services})):
+            faults = list(_untidy_containers(project, {name for services in brokers for name in services}))
+            faults += (fault for volume, fault in _anonymous_volumes(project).items() if volume not in inherited)
+            if faults:
                 raise BrokenPromiseError("untidy", "; ".join(faults))
             if not is_brief:
                 for services in brokers:
@@ -72,12 +76,19 @@ def _complaints(logs: Mapping[str, str]) -> Iterator[str]:
                 yield f"{name}: {line}"
 
 
-def _untidy_containers(project: DockerProject, brokers: set[str]) -> Iterator[str]:
-    """Yield each way in which a container burdens its host, as the engine reports it."""
+def _anonymous_volumes(project: DockerProject) -> dict[str, str]:
+    """Return a description of each anonymous volume, by its name."""
+    volumes = {}
     for name, container in project.containers().items():
         for mount in container["Mounts"]:
             if re.fullmatch("[0-9a-f]{64}", mount.get("Name", "")):
-                yield f"{name} has an anonymous volume at {mount['Destination']}"
+                volumes[mount["Name"]] = f"{name} has an anonymous volume at {mount['Destination']}"
+    return volumes
+
+
+def _untidy_containers(project: DockerProject, brokers: set[str]) -> Iterator[str]:
+    """Yield each limit or check that a container lacks, as the engine reports it."""
+    for name, container in project.containers().items():
         if "max-size" not in container["HostConfig"]["LogConfig"]["Config"]:
             yield f"the log of {name} has no limit"
         if name in brokers and "Health" not in container["State"]:
