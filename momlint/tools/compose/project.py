@@ -154,7 +154,7 @@ class Service:
     data_folder: str | None = None
     #: The volumes that its image declares. Each but `data_folder` gets a tmpfs, because Docker would leave it behind.
     image_volumes: Sequence[str] = ()
-    #: A command that succeeds once the service is ready. It runs without a shell.
+    #: A command that succeeds once a broker is ready. It runs without a shell. Such a service also gets time to stop.
     health_check: Sequence[str] = ()
     depends_on: Mapping[str, Condition] = field(default_factory=dict)
     #: Whether it is a job, which ends after its work. It needs its own deadline, because Compose has none.
