@@ -196,7 +196,8 @@ class _Traffic:
 
     def affected(self, host: str) -> list[str]:
         """Return the names of the brokers at which a guess for a host may matter, the likeliest first."""
-        outward, inward = set(), set()
+        outward: set[str] = set()
+        inward: set[str] = set()
         for link in self._links_to[host]:
             if link.route.outward:
                 outward.update(map(published, link.route.filters))
