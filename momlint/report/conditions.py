@@ -262,7 +262,7 @@ _OF_DURABILITY: Final = {
         "Each queue keeps as much as the `backlog` of its link states", "The sums rely on those limits"
     ),
     "default-limits": Wording(
-        "No queue limit or retention is below its default",
+        "No queue limit or retention is below its default, unless `render` writes it so",
         "The defaults are enough for `max_outage`, so `You must set` omits them",
     ),
     "orderly-restart": Wording(

@@ -13,6 +13,7 @@ reported_by:
   - analysers/temporal/reading.py
   - model/topology/alike_includes.py
   - model/topology/includes.py
+  - model/topology/invalid_filters.py
   - model/topology/load.py
   - model/topology/requirements/dividing.py
   - model/topology/requirements/required_messages.py

@@ -1,7 +1,7 @@
 """A further uplink or replica that breaks nothing never fails a run. The reference judges what it breaks."""
 
 import pytest
-from hypothesis import assume, given, settings
+from hypothesis import Phase, assume, given, settings
 from hypothesis import strategies as st
 
 from momlint.cli.checking.check import exit_code
@@ -10,7 +10,7 @@ from tests.support.budget import SCALE
 
 
 @pytest.mark.parametrize("name", KINDS)
-@settings(max_examples=8 * SCALE, deadline=None)
+@settings(max_examples=8 * SCALE, phases=[Phase.generate])  # A smaller seed gives no smaller file.
 @given(seed=st.integers(0, 9999), rng=st.randoms(use_true_random=True))
 def test_a_harmless_addition_never_fails_a_run(name, seed, rng):
     result = violations(KINDS[name], seed, rng)

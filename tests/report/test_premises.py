@@ -18,7 +18,7 @@ TESTED = {
     },
     "analysers.bridged.test_address_choices": {"a_leaf_node_learns_the_cluster": "learnt-addresses"},
     "analysers.bridged.backlogs.test_subscribers": {
-        "the_files_of_kafka_are_compared": "records-kept offsets-kept",
+        "the_files_of_kafka_are_compared": "records-kept offsets-kept default-limits",
         "the_files_of_mosquitto_are_compared": "queues-have-room",
         "a_stated_queue_length_that_is_too_short": "subscriber-backlogs",
     },
