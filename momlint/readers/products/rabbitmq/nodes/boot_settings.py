@@ -33,6 +33,7 @@ _SAFE: Final = {
     r"(?:mqtt\.)?listeners\.tcp": "none",
     r"(?:management|prometheus)\.tcp\.port|management\.listener\.port": _PORT,
     r"(?:management|prometheus)\.tcp\.ip": _ADDRESS,
+    r"management_agent\.disable_metrics_collector": _BOOLEAN,
     r"management\.listener\.ssl|proxy_protocol": "false",
     r"(?:management\.)?load_definitions|definitions\.local\.path": _TEXT,
     r"definitions\.import_backend": "local_filesystem",
