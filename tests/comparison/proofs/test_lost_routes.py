@@ -123,7 +123,7 @@ def test_a_duplicate_in_a_baseline_hides_no_new_one(run):
     change(FILE, SECOND_PATH, SECOND_PATH.replace("\n", "  # momlint: ignore[MOM858]\n"))
     report = compared(baseline="known.json")
     assert (errors(report), blocks(report)) == (["MOM804"], [f"{FILE}:9"])
-    assert "the baseline has this finding, but not for the route from `stack`" in text_of(report)
+    assert "the baseline has this finding, but not for `smoke/#` from `stack`" in text_of(report)
 
 
 @pytest.mark.parametrize(("codes", "expected"), [("MOM804", ["MOM857"]), ("MOM804, MOM857", [])])

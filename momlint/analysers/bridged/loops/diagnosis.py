@@ -9,9 +9,9 @@ its connections only if that fault affects no further entry (see `known_faults`)
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence, Set
+from collections.abc import Callable, Iterable, Iterator, Sequence, Set
 from dataclasses import replace
-from functools import cached_property, partial
+from functools import cache, cached_property, partial
 from itertools import islice, pairwise
 from typing import Final, Protocol
 
@@ -104,10 +104,17 @@ class _Cycle:
     """A cycle of one topic class. `steps` starts at the broker that is declared first."""
 
     def __init__(
-        self, outcomes: Outcomes, analysed: AnalysedClass, steps: Sequence[Step], entries: frozenset[str] = frozenset()
+        self,
+        outcomes: Outcomes,
+        analysed: AnalysedClass,
+        steps: Sequence[Step],
+        entries: frozenset[str] = frozenset(),
+        subscribers: Callable[[], list[TopicRoutes]] = list,
     ) -> None:
         #: The entries that get endless copies of its class.
         self.entries = entries
+        #: Lists their subscribers for a baseline. The cycles of a class share the result.
+        self.subscribers = subscribers
         self.net = outcomes.net
         arcs = self.net.arcs
         first = min(range(len(steps)), key=lambda number: arcs[steps[number].arc].tail)
@@ -122,10 +129,9 @@ class _Cycle:
         self._outcomes = outcomes
 
     @cached_property
-    def class_faults(self) -> list[TopicRoutes]:
-        """Return what a baseline records of the cycle besides its hops. All cycles of a class share that."""
-        outcomes, analysed = self._outcomes, self.analysed
-        return [*topics_of(outcomes, analysed.topic_class), *flooded_subscribers(outcomes, analysed, self.entries)]
+    def faults(self) -> list[TopicRoutes]:
+        """Return what a baseline records of the cycle, apart from its subscribers."""
+        return [*hops_of(self.net, self.steps), *topics_of(self._outcomes, self.analysed.topic_class)]
 
     @cached_property
     def places(self) -> frozenset[Place]:
@@ -203,9 +209,10 @@ def loops(outcomes: Outcomes, adviser: Adviser, known: Faults) -> tuple[list[Dra
         outcome = analysed.class_outcome
         if outcome.cycles or outcome.growth:
             entries = endless_entries(outcomes.classes, *analysed)
-            endless += [_Cycle(outcomes, analysed, steps, entries) for steps in outcome.cycles]
+            subscribers = cache(partial(flooded_subscribers, outcomes, analysed, entries))
+            endless += [_Cycle(outcomes, analysed, steps, entries, subscribers) for steps in outcome.cycles]
             if outcome.growth:
-                growing.append(_Cycle(outcomes, analysed, outcome.growth, entries))
+                growing.append(_Cycle(outcomes, analysed, outcome.growth, entries, subscribers))
     drafts, looping = _loop_findings(outcomes, adviser, endless, growing, known.looping)
     shown = known.endless_entries | _entries_of(drafts)
     # A growing loop covers an endless one over its connections, so each kind gets a pass of its own.
@@ -275,7 +282,7 @@ def _without_accepted(
     others: list[_Cycle] = []
     for cycle in cycles:
         if cycle.key not in reported:
-            (recorded if accepted.recorded and accepted.is_recorded(_faults_of([cycle])) else others).append(cycle)
+            (recorded if accepted.recorded and accepted.is_recorded(cycle.faults) else others).append(cycle)
     accepted_groups = _grouped([cycle for cycle in recorded if reported.isdisjoint(cycle.connections)])
 
     remaining: list[_Cycle] = []
@@ -305,9 +312,9 @@ def _entries_of_cycles(cycles: Iterable[_Cycle]) -> frozenset[str]:
 
 def _faults_of(group: Sequence[_Cycle]) -> list[TopicRoutes]:
     """Return what a baseline records of some cycles."""
-    faults = [hop for cycle in group for hop in hops_of(cycle.net, cycle.steps)]
+    faults = [fault for cycle in group for fault in cycle.faults]
     for cycle in {id(cycle.analysed): cycle for cycle in group}.values():
-        faults += cycle.class_faults
+        faults += cycle.subscribers()
     return distinct(faults)
 
 

@@ -56,15 +56,17 @@ def subscriber_at(net: BridgedNetwork, key: str, broker: int) -> TopicRoutes:
     return DetailedRoutes(RouteSet(overlapping_filter(net.topology, key) or key or _LISTED, net.names[broker]))
 
 
-def flooded_subscribers(outcomes: Outcomes, analysed: AnalysedClass, entries: frozenset[str]) -> Iterator[TopicRoutes]:
-    """Yield the subscribers that get the copies of a class's loops. They belong to some `entries`."""
+def flooded_subscribers(outcomes: Outcomes, analysed: AnalysedClass, entries: frozenset[str]) -> list[TopicRoutes]:
+    """Return the subscribers that get the copies of a class's loops. They belong to some `entries`."""
     topic_class, outcome = analysed
     if not entries:
-        return
+        return []
     spots = [*outcome.arrivals] if outcome.growth else [*outcome.endless]
+    subscribers: list[TopicRoutes] = []
     for broker, name in spots:
-        for key in entries.intersection(reading_entries(outcomes.classes, topic_class, broker, name, frozenset())):
-            yield subscriber_at(outcomes.net, key, broker)
+        keys = entries.intersection(reading_entries(outcomes.classes, topic_class, broker, name, frozenset()))
+        subscribers += (subscriber_at(outcomes.net, key, broker) for key in sorted(keys))
+    return subscribers
 
 
 def distinct(faults: Iterable[TopicRoutes]) -> list[TopicRoutes]:

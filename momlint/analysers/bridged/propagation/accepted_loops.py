@@ -33,7 +33,7 @@ class AcceptedLoops(NamedTuple):
         return {self.locations.get(place, place) for place in places}
 
     def is_recorded(self, faults: Sequence[TopicRoutes]) -> bool:
-        """Return whether the baseline has all the topics, hops and subscribers of a loop."""
+        """Return whether the baseline has all the topics and hops of a loop."""
         from momlint.findings.shown_faults import of_routes
 
         shown = of_routes(faults)
