@@ -35,7 +35,7 @@ def with_leaks(weakenings: Sequence[Weakening], new: LoadedTopology) -> list[Wea
     leaks: dict[Weakening, Weakening] = {}
     for scenario in _scenarios(answers):
         receivers: dict[Weakening, set[str]] = {}
-        for route, requirement, _ in answers.route_statuses(answers.described(scenario)).having(("leaks",)):
+        for route, requirement, _ in answers.route_statuses(answers.described(scenario)).having(["leaks"]):
             if requirement.entry in owners:
                 receivers.setdefault(owners[requirement.entry], set()).add(route.destination)
         when = phrase("after-failure-of", names=listed(scenario.names)) if scenario.failed else ""

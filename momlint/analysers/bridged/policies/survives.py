@@ -15,6 +15,7 @@ from momlint.analysers.bridged.model.requirements import Requirement
 from momlint.analysers.bridged.policies.publishing import required_routes, selected_entries
 from momlint.analysers.bridged.policies.searching import RuleSearch
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
+from momlint.analysers.bridged.search.known_faults import Faults
 from momlint.analysers.custom_rules.form import CustomRule
 from momlint.analysers.ledger import Ledger
 from momlint.base.phrasing import phrase
@@ -58,7 +59,7 @@ def _losses(search: RuleSearch, subject: str) -> Iterator[Draft]:
     outcomes, ledger = search.outcomes, Ledger()
     topology = outcomes.net.topology
     yield from requirement_drafts(search.normal)
-    failures = Failures(outcomes, search.normal, (), set(), set(), topology=0, ledger=ledger, finds_faults=False)
+    failures = Failures(outcomes, search.normal, (), Faults(), topology=0, ledger=ledger, finds_faults=False)
     for _, check in failures.checks(None, fails_run=lambda _: False):
         check()
     yield from failures.drafts

@@ -12,6 +12,7 @@ from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator
 from functools import cached_property
 
+from momlint.analysers.bridged.matching.patterns import Tokens
 from momlint.analysers.bridged.model.form import BridgedNetwork
 from momlint.analysers.bridged.model.leaves import Leaves
 from momlint.analysers.bridged.model.ports import renames
@@ -134,7 +135,7 @@ class _Readers:
         """Return the entry of each distinct subscription, and an index of their prefixes."""
         family = self._region.family
         keeps_names = not renames(self._net, family.channels)
-        subscribed = {}
+        subscribed: dict[tuple[str, Tokens], None] = {}
         for need in subscribers_in(self._net, family):
             if self._region.may_loop or not need.allows_duplicates:
                 subscribed[need.requirement or "", prefix_of(need.pattern) if keeps_names else ()] = None

@@ -77,7 +77,9 @@ def _other_product(old: LoadedTopology, new: LoadedTopology) -> Change:
         assert topology is not None
         objects.append(_object(name, loaded, topology.section_places.get("routing", topology.place)))
         values.append(FieldValue(str(topology.product), objects[-1].at))
-    edit = FieldEdit("routing.product", *values, remedy="run both products until the old brokers are drained")
+    edit = FieldEdit(
+        "routing.product", values[0], values[1], remedy="run both products until the old brokers are drained"
+    )
     reason = f"the brokers of `{name.name}` start empty, because `{values[1].value}` cannot read their data"
     return Change(ChangeEffect.REPLACED, objects[0], objects[1], (edit,), reason=reason)
 
