@@ -21,7 +21,7 @@ from momlint.model.topology.takeover import Role, targets_of
 #: Gets some levels and brokers. Yields each of those brokers that passes on an entry's messages, with its key.
 FindRelays: TypeAlias = Callable[[Sequence[ServiceLevel], Collection[int]], Iterable[tuple[int, str]]]
 #: The rule reports this many written brokers for each key.
-_MAX_FINDINGS: Final = 20
+MAX_FINDINGS: Final = 20
 
 
 def unlocated_relays(topology: Topology, find_relays: FindRelays) -> Iterator[Draft]:
@@ -67,7 +67,7 @@ def _drafts(topology: Topology, key: str, needed: Iterable[tuple[int, str]], req
         broker = topology.brokers[number]
         names_at[broker.place][broker.id] = topics_at[broker.place][topic] = None
     related = [] if required is None else [RelatedDraft(required, f"the loss of a {key} is tolerated here")]
-    for place, names in [*names_at.items()][:_MAX_FINDINGS]:
+    for place, names in [*names_at.items()][:MAX_FINDINGS]:
         first = next(iter(names))
         yield Draft(
             "MOM511",

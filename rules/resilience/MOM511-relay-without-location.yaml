@@ -13,7 +13,8 @@ verdict:
 why: >-
   `zones` and `sites` in `tolerate` fail the brokers with one label together. A broker without that label would never
   fail, although it runs somewhere. If it relays a required message, or takes over the clients of another broker, the
-  route is not proved. A broker that only publishes or subscribes needs no label.
+  route is not proved. A broker that only publishes or subscribes needs no label. Nor does a bridged relay without
+  which the requirements hold.
 remedy: >-
   Give the broker its `zone` or `site`. If it shares none with another broker, give it a name of its own.
 mend: >-

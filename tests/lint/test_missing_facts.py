@@ -209,3 +209,36 @@ def test_an_empty_cell_leaves_no_topic_out(folder, selected, third_row, is_repor
 def test_the_verdict_names_the_values_that_no_entry_selects(folder):
     report = tiers(folder, ["tier: [gold, std]"], "alarm,scratch,eu")
     assert "Those rows have `tier: scratch`." in render("text", report).text
+
+
+#: `orders` reaches `c` directly, and a second time through `b`.
+SPARE_PATH = """\
+routing: {protocol: relay}
+brokers: {a: {site: x}, b: {}, c: {site: y}, d: {site: z}}
+links:
+  - {from: a, to: c, latency_ms: DIRECT}
+  - {from: a, to: b}
+  - {from: b, to: c}
+topics:
+  orders: {publishers: [a], subscribers: [c], duplicates: allow, LIMIT}
+"""
+
+
+@pytest.mark.parametrize(("direct", "code"), [("5", None), ("50", "MOM603")])
+def test_a_spare_bridged_path_needs_no_latency_if_the_other_meets_the_budget(direct, code):
+    expect(SPARE_PATH.replace("DIRECT", direct).replace("LIMIT", "max_latency_ms: 10"), code)
+
+
+def test_a_spare_path_that_may_take_the_message_needs_a_latency():
+    text = SPARE_PATH.replace("DIRECT", "5, choice: {group: g}").replace("to: b}", "to: b, choice: {group: g}}")
+    expect(text.replace("LIMIT", "max_latency_ms: 10"), "MOM603")
+
+
+@pytest.mark.parametrize(("direct", "code"), [("1", None), ("1, topics: [{filter: '#', add: old/}]", "MOM511")])
+def test_a_spare_bridged_relay_needs_no_site(direct, code):
+    text = (
+        SPARE_PATH.replace("DIRECT", direct)
+        .replace(", LIMIT", "")
+        .replace("links:\n", "links:\n  - {from: a, to: d}\n")
+    )
+    expect(text + "failures: {tolerate: {sites: 1}}\n", code)

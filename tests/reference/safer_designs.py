@@ -68,17 +68,7 @@ def _with_flow(design, rng):
         return None
     source, target = rng.choice(pairs)
     links.append(deepcopy(rng.choice(links)) | {"id": "further", "from": source, "to": target})
-    _locate(safer, (source, target))
     return safer
-
-
-def _locate(design, names):
-    """Give a zone and a site to the plain brokers among some names.
-
-    The reference never fails a broker without them, so it cannot say that a path through one breaks nothing (MOM511).
-    """
-    for name in design["brokers"].keys() & set(names):
-        design["brokers"][name] = {"zone": f"zone-of-{name}", "site": f"site-of-{name}"} | design["brokers"][name]
 
 
 def _with_replica(design, rng):

@@ -59,6 +59,7 @@ def run_stages(context: BridgedContext, structure: Conclusions) -> Results:
     failures = check_failures(context, loops, deliveries, earlier)
     earlier += failures.conclusions
     earlier += check_stores(context, deliveries, earlier)
+    earlier = _without_needless_doubts(context, earlier)
 
     # Further claims, and the conditions of the proof.
     earlier += check_mistyped_keys(context, earlier)
@@ -77,6 +78,14 @@ def _follow_messages(context: BridgedContext) -> Conclusions:
     skipped = skipped_requirements(context)
     answer = context.ask(phrase("propagation-check"), context.outcomes.find_faults)
     return Conclusions([skipped, answer] if isinstance(answer, NoAnswer) else [skipped])
+
+
+def _without_needless_doubts(context: BridgedContext, earlier: Conclusions) -> Conclusions:
+    if not any(draft.code in ("MOM511", "MOM603") for draft in earlier.drafts):
+        return earlier
+    from momlint.analysers.bridged.stages.spare_paths import without_needless_doubts
+
+    return without_needless_doubts(context, earlier)
 
 
 def _check_specifications(context: BridgedContext) -> Conclusions:

@@ -35,7 +35,7 @@ def _relays(
     from momlint.analysers.bridged.deliveries.taken_arcs import arcs_before, classes_on_all_paths
 
     net = context.outcomes.net
-    processes = _processes(net)
+    processes = processes_of(net)
 
     def is_link(arc: Arc) -> bool:
         return not arc.is_client and processes[arc.tail] != processes[arc.head]
@@ -58,7 +58,7 @@ def _relays(
                 yield processes[arc.head], requirement.label
 
 
-def _processes(net: BridgedNetwork) -> list[int]:
+def processes_of(net: BridgedNetwork) -> list[int]:
     """Return the broker that runs each node, such as a virtual host."""
     hosts = (net.topology.brokers[owner].host for owner in net.owners)
     return [net.numbers.get(host or "", owner) for host, owner in zip(hosts, net.owners, strict=True)]
