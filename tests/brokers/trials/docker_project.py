@@ -45,6 +45,8 @@ class DockerProject(RunningProject):
         self.network = _DockerNetwork(self._engine, self, stack)
         #: The output of each container that each service has had.
         self._logs: dict[str, dict[str, str]] = {}
+        #: The volumes that those containers have mounted. An anonymous one has no label of the project.
+        self._volumes: set[str] = set()
         #: The last result of `running`, by the size of the log of events.
         self._running: dict[int, dict[str, dict[str, Any]]] = {}
         with self.log_path("events").open("w") as events:
@@ -94,6 +96,7 @@ class DockerProject(RunningProject):
     def logs(self) -> dict[str, str]:
         """Return all the output of each service so far, and save it in the service's `log_path`."""
         for name, container in self.containers().items():
+            self._volumes.update(mount["Name"] for mount in container["Mounts"] if mount["Type"] == "volume")
             output = self._engine.docker("logs", container["Id"], stderr=subprocess.STDOUT, errors="replace")
             self._logs.setdefault(name, {})[container["Id"]] = output
         logs = {name: "".join(outputs.values()) for name, outputs in self._logs.items()}
@@ -203,9 +206,10 @@ class DockerProject(RunningProject):
             return
         if ids := self._ids(self.containers()):
             self._engine.docker("rm", "--force", "--volumes", *ids)
-        for kind in ("volume", "network"):
-            for name in self._engine.docker(kind, "ls", "--quiet", self._filter).split():
-                self._engine.docker(kind, "rm", name)
+        for name in self._volumes:
+            self._engine.docker("volume", "rm", "--force", name)
+        for name in self._engine.docker("network", "ls", "--quiet", self._filter).split():
+            self._engine.docker("network", "rm", name)
 
 
 class _DockerNetwork(Network):
