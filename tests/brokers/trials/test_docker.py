@@ -51,7 +51,8 @@ def readme_designs():
     correction, addition = re.findall(r'(?s)```diff title="kafka.yaml"\n(.*?)```', readme)
     wrong, right = (line[1:] for line in correction.splitlines())
     corrected = first.replace(wrong, right)
-    return [corrected, corrected + addition.partition("\n+")[2]]
+    context, added = (line[1:] for line in addition.splitlines())
+    return [corrected, corrected.replace(context, f"{context}\n{added}")]
 
 
 def test_two_bridged_brokers_start_and_keep_their_messages_through_a_change(tmp_path):
