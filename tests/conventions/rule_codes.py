@@ -18,9 +18,10 @@ SOURCE = CHECKOUT / "momlint"
 _OTHER_CALLS = {
     "select or run a rule": ("selects", "selects_in", "run_rule", "_run_unrelated", "is_undecided"),
     "keep the ledger of violated requirements": ("Violated", "violate", "violates", "_record", "_is_new", "_limited"),
+    "record faulty routes for a baseline": ("add_detail", "_add_detail", "details_of", "routes_by_label"),
     "state a goal for the solver": ("ViolationGoal", "_replace"),
     "look a code up": ("get", "has_error", "isdisjoint", "startswith", "configured_severity"),
-    "collect codes": ("frozenset", "fromkeys", "sorted", "update"),
+    "collect codes": ("add", "frozenset", "fromkeys", "sorted", "update"),
 }
 #: These modules only handle the findings of others, or have codes in their examples.
 _OTHER_MODULES = ("findings/wording.py", "tools/fixing/", "model/topology/keys/examples.py")
