@@ -78,6 +78,7 @@ def endless_entries(classes: Classes, topic_class: TopicClass, outcome: ClassOut
     """Return the `Need.requirement` of each stated subscriber to which a loop brings one message again and again.
 
     If each round renames the message, the subscriber must read it under several names, one of them from a later round.
+    A copy takes every link of a choice here, so a subscriber also counts if the pick that serves it ends the loop.
     """
     if not classes.net.has_stated_subscribers:
         return frozenset()
