@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+import momlint
 from tests.deployments.changes.effects.histories import commit
 from tests.support.repositories import check, run, write
 
@@ -57,6 +58,20 @@ colours: {red: [main]}
 IN_FAILURE = IN_SCENARIO.replace("@", "").replace(
     "colours: {red: [main]}", "failures: {tolerate: {brokers: 1, among: [main]}}@"
 )
+STANDBY_LEAK = """\
+momlint: 1
+routing: {protocol: relay}
+brokers: [plant, main, spare, gate, cloud]
+links:
+  - {id: uplink, from: plant, to: main, alternatives: {main: [spare]}}
+  - {from: main, to: gate, topics: ["plant/debug/#"]}
+  - {from: spare, to: gate, topics: ["plant/debug/on/#"]}
+  - {from: gate, to: cloud}@
+topics:
+  "plant/#": {publishers: [plant], never: [cloud]}
+failures: {tolerate: {brokers: 1, among: [main]}}
+"""
+LEAK_IN_SCENARIO = STANDBY_LEAK.replace("failures: {tolerate: {brokers: 1, among: [main]}}", "colours: {red: [main]}")
 DETOUR = """\
 momlint: 1
 routing: {protocol: relay}
@@ -160,6 +175,8 @@ NARROWER_DEBUG = '"plant/debug/#"', '"plant/debug/on/#"'
 CASES = {
     "leak": (LEAK, "MOM819", ("plant/status", '"plant/status/#"'), "`plant/status/x`", NARROWER_DEBUG),
     "other leak": (LEAK, "MOM819", ("plant/status", "plant/keys"), "`plant/keys`", (", plant/status", "")),
+    "leak in a failure": (STANDBY_LEAK, "MOM819", ("debug/on/#", "keys"), "`plant/keys`", ("on/#", "on/1")),
+    "leak in a scenario": (LEAK_IN_SCENARIO, "MOM819", ("debug/on/#", "keys"), "`plant/keys`", ("on/#", "on/1")),
     "expression": (KAFKA_LEAK, "MOM819", ("|test", "|test|card"), "`pay.card", ("(debug|test)", "test")),
     "loss": (LOSS, "MOM803", ("plant/debug/#", "plant/+/#"), "`plant/x`", NARROWER_DEBUG),
     "loss at a subscriber": (LOSS, "MOM803", SUBSCRIBER, "`pond`", ("[lake, pond]", "[pond, lake]")),
@@ -228,6 +245,15 @@ def test_a_comment_of_the_base_hides_only_what_it_hid_there(name):
     assert (finding.code, finding.severity) == ("MOM858", "error")
     # The comparison of routes comes first for duplicates, and names only the entry.
     assert reason in finding.message or finding.reason == "route-repeated"
+
+
+@pytest.mark.parametrize("engine", ["graph", "smt"])
+@pytest.mark.parametrize(("topics", "lines"), [("plant/debug/#", [6]), ("plant/+/on", [6, 7]), ("plant/#", [6, 7])])
+def test_a_failure_gets_a_finding_only_if_further_topics_leak(engine, topics, lines):
+    text = STANDBY_LEAK.replace("  - {from: gate, to: cloud}@\n", "").replace(", gate,", ",").replace("gate", "cloud")
+    write({FILE: text.replace("plant/debug/on/#", topics)})
+    findings = momlint.check(FILE, engine=engine).findings
+    assert [found.span.start.line for found in findings if found.code == "MOM819"] == lines
 
 
 @pytest.mark.slow

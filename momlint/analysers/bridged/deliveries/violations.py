@@ -19,7 +19,7 @@ from momlint.analysers.bridged.search.arrivals import members_of
 from momlint.analysers.bridged.search.classes import Rewritten
 from momlint.analysers.bridged.search.following import Followed
 from momlint.analysers.bridged.search.states import Path
-from momlint.findings.routes import DetailedRoutes, RouteSet, TopicRoutes
+from momlint.findings.routes import DetailedRoutes, RouteSet, Subset, TopicRoutes
 from momlint.model.topology.resolved_clients import ClientEnd
 
 #: The number of examples of each kind. Beyond it, `DeliveryVerdict.lost` grows only for routes without an example.
@@ -166,6 +166,26 @@ class DeliveryVerdict:
             details = self.details.get((code, route), ())
             described += [detail.among(publishers) for detail in details if detail.routes.publishers & publishers]
         return described
+
+    def leaking_all(self, route: tuple[str, int | ClientEnd], publishers: int, subset: Subset | None) -> int:
+        """Return those of some `publishers` from which each topic of a `subset` leaks on a route.
+
+        Any leak counts if the `subset` is None, or if the search has not told which topics of a publisher leak.
+        """
+        leaking = self.leaked.get(route, 0) & publishers
+        if not (leaking and isinstance(subset, TopicSubset)):
+            return leaking
+        # The publishers that leak the same classes form a group.
+        groups: dict[int, list[TopicSubset]] = {leaking: []}
+        for routes, own, _ in self.details.get(("MOM819", route), ()):
+            if not (routes.publishers & leaking and isinstance(own, TopicSubset)):
+                continue
+            for group in [group for group in groups if group & routes.publishers]:
+                classes = groups.pop(group)
+                if rest := group & ~routes.publishers:
+                    groups[rest] = [*classes]
+                groups[group & routes.publishers] = [*classes, own]
+        return sum(group for group, classes in groups.items() if not classes or subset.is_within(classes))
 
     def _name_of(self, target: Subscriber | int | ClientEnd) -> str:
         """Name a forbidden broker or client, or the client, queue or broker that subscribes."""

@@ -18,6 +18,7 @@ from typing import NamedTuple, TypeAlias
 from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict
 from momlint.analysers.bridged.deliveries.kept_copies import may_keep_long_copy
 from momlint.analysers.bridged.deliveries.lost_streams import unprotected_holders
+from momlint.analysers.bridged.deliveries.violations import subset_of
 from momlint.analysers.bridged.failure_search.smt_choices import Picks
 from momlint.analysers.bridged.failure_search.smt_clients import PlacedEnds, placed_ends
 from momlint.analysers.bridged.failure_search.smt_failures import ALWAYS, NEVER, Condition
@@ -158,10 +159,17 @@ class Goals:
             raise TooLarge
         delivery = self._delivery(requirement, followed, unrolled, clients.subscribers, normal)
         delivery = self._with_latency(delivery, clients, followed, unrolled, normal)
-        leaks = [*self._leaks(requirement, unrolled, normal)]
+
+        def leaking_normally(target: int | ClientEnd) -> int:
+            route = requirement.topic.name, target
+            if route not in normal.leaked:
+                return 0
+            return normal.leaking_all(route, followed.publishers, subset_of(self._union, followed))
+
+        leaks = [*self._leaks(requirement, unrolled, leaking_normally)]
         for reader, spots in followed.readable.items():
             leaks += self._reads(
-                requirement, unrolled, reader, is_there=clients.readers[reader], spots=spots, normal=normal
+                requirement, unrolled, reader, clients.readers[reader], spots=spots, ignored=leaking_normally(reader)
             )
         return self._with_detours(delivery._replace(reached=tuple(leaks)), unrolled)
 
@@ -262,7 +270,9 @@ class Goals:
         slow = self._routes(goal, unrolled, _beyond(unrolled, targets, budget.delays.__getitem__, budget.limit))
         return delivery._replace(slow=slow, budget=budget) if slow else delivery
 
-    def _leaks(self, requirement: Requirement, unrolled: Unrolled, normal: DeliveryVerdict) -> Iterator[GoalRoutes]:
+    def _leaks(
+        self, requirement: Requirement, unrolled: Unrolled, leaking_normally: Callable[[int], int]
+    ) -> Iterator[GoalRoutes]:
         """Yield the routes into forbidden brokers. The subject of a goal is the filter that lets the message in."""
         key, union = requirement.topic.name, self._union
         entering: dict[tuple[Hashable, int], list[int]] = defaultdict(list)
@@ -273,7 +283,7 @@ class Goals:
             if receiver in never and not arc.is_client:
                 entering[arc.entries[step.entry].place, receiver].append(node)
         for (place, broker), nodes in entering.items():
-            ignored = bit_set(requirement.topic.exempt_publishers(broker)) | normal.leaked.get((key, broker), 0)
+            ignored = bit_set(requirement.topic.exempt_publishers(broker)) | leaking_normally(broker)
             goal = ViolationGoal("MOM819", key, place, is_exact=self._has_exact_paths(unrolled))
             yield from self._routes(goal, unrolled, [_Target(ALWAYS, tuple(nodes), ignored)])
 
@@ -284,12 +294,12 @@ class Goals:
         reader: ClientEnd,
         is_there: Condition,
         spots: Iterable[BrokerTopic],
-        normal: DeliveryVerdict,
+        ignored: int,
     ) -> Iterator[GoalRoutes]:
         """Yield the routes to a forbidden client. Each name has its goal, as another right may grant it."""
         key = requirement.topic.name
         for spot in spots:
-            target = _Target(is_there, _nodes(unrolled, [spot]), normal.leaked.get((key, reader), 0))
+            target = _Target(is_there, _nodes(unrolled, [spot]), ignored)
             goal = ViolationGoal(
                 "MOM819", key, (reader, spot, len(self.deliveries)), is_exact=self._has_exact_paths(unrolled)
             )

@@ -20,7 +20,7 @@ from dataclasses import replace
 from typing import TypeVar
 
 from momlint.analysers.bridged.deliveries.batches import check_in_batches
-from momlint.analysers.bridged.deliveries.delivery import DeliveryQuery, DeliveryVerdict, Judge
+from momlint.analysers.bridged.deliveries.delivery import DeliveryQuery, DeliveryVerdict, Judge, Trip
 from momlint.analysers.bridged.deliveries.picked_results import combined
 from momlint.analysers.bridged.fault_tolerance.required_publishers import RequiredPublishers
 from momlint.analysers.bridged.fault_tolerance.sampling import Sampler
@@ -258,6 +258,16 @@ def _without(verdict: DeliveryVerdict, normal: DeliveryVerdict) -> DeliveryVerdi
         return {key: rest for key, publishers in routes.items() if (rest := publishers & ~known.get(key, 0))}
 
     missed, leaked = new(verdict.undelivered, normal.undelivered), new(verdict.leaked, normal.leaked)
+    # A route that leaks some topics in normal operation may leak further ones now.
+    for route in (route for route in verdict.leaked if route in normal.leaked):
+        for routes, subset, _ in verdict.details.get(("MOM819", route), ()):
+            if further := routes.publishers & ~normal.leaking_all(route, routes.publishers, subset):
+                leaked[route] = leaked.get(route, 0) | further
+
+    def is_new_leak(trip: Trip) -> bool:
+        publisher = leaked.get(trip.route, 0) & 1 << trip.source
+        return bool(publisher) and not normal.leaking_all(trip.route, publisher, trip.detail and trip.detail.subset)
+
     lost = (
         loss._replace(publishers=loss.publishers & missed.get((loss.requirement.topic.name, loss.subscriber), 0))
         for loss in verdict.lost
@@ -274,5 +284,5 @@ def _without(verdict: DeliveryVerdict, normal: DeliveryVerdict) -> DeliveryVerdi
         stopped={key: client for key, client in verdict.stopped.items() if key not in normal.stopped},
         lost=[loss for loss in lost if loss.publishers],
         late=verdict.late if too_far else [],
-        forbidden=[trip for trip in verdict.forbidden if leaked.get(trip.route, 0) >> trip.source & 1],
+        forbidden=[*filter(is_new_leak, verdict.forbidden)],
     )

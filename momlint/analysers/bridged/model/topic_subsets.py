@@ -100,9 +100,16 @@ class TopicSubset(NamedTuple):
 
     def first_beyond(self, accepted: Sequence[RecordedSubset]) -> str | None:
         """Return one of the topics that no `accepted` subset has, or None."""
+        return self._first_outside(*_compiled(self.syntax, self.glued, tuple(accepted)))
+
+    def is_within(self, others: Sequence[TopicSubset]) -> bool:
+        """Return whether each of its topics belongs to one of some `others`."""
+        return self in others or _is_within(self, tuple(others))
+
+    def _first_outside(self, compiled: Sequence[Constrained], index: PrefixIndex) -> str | None:
+        """Return one of the topics that none of some sets has, or None. `index` has the prefixes of those sets."""
         sets = self._sets()
         own = self._as_published(sets.language)
-        compiled, index = _compiled(self.syntax, self.glued, tuple(accepted))
         prefix = _prefix_of(own)
         try:
             remaining = [own]
@@ -111,7 +118,7 @@ class TopicSubset(NamedTuple):
             examples = filter(None, map(sets.example, remaining))
             return next(map(sets.language.text, examples), None)
         except TooLarge:
-            return f"{sets.language.text(prefix)}…"  # Nothing shows that the baseline covers these topics.
+            return f"{sets.language.text(prefix)}…"  # Nothing shows that the sets cover these topics.
 
     def _sets(self) -> TopicSets:
         return TopicSets(Language(self.syntax, glued=self.glued, dollars=self.dollars))
@@ -126,6 +133,13 @@ class TopicSubset(NamedTuple):
             for constraints in self.topics
         )
         return Constrained(inside, tuple(constraint for constraint in outside if constraint.places))
+
+
+@lru_cache(maxsize=1024)
+def _is_within(subset: TopicSubset, others: tuple[TopicSubset, ...]) -> bool:
+    language = subset._sets().language
+    published = [other._as_published(language) for other in others]
+    return subset._first_outside(published, PrefixIndex(map(_prefix_of, published))) is None
 
 
 def _prefix_of(topics: Constrained) -> Tokens:
