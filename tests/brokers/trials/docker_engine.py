@@ -10,6 +10,7 @@ import json
 import os
 import signal
 import subprocess
+import sys
 import tempfile
 import time
 from collections.abc import Iterator, Sequence
@@ -33,8 +34,12 @@ mount -t tmpfs none /run
 # containerd creates a folder there.
 mount -t tmpfs none /opt
 ip link set lo up
+ip address add "$NAME_SERVER" dev lo
+"$PYTHON" -I "$NAME_SERVER_SCRIPT" "$NAME_SERVER" &
 exec tini -- dockerd "$@"
 """
+#: The engine's host has this address, which is reserved for documentation.
+_NAME_SERVER = "192.0.2.53"
 _RUNTIME = '#!/bin/sh\nexec crun --cgroup-manager=disabled "$@"\n'
 
 
@@ -110,6 +115,7 @@ def _start(unpacked: Path, folder: Path, host: str) -> subprocess.Popen[bytes]:
     settings = {
         "hosts": [host],
         "data-root": f"{folder}/data",
+        "dns": [_NAME_SERVER],
         "exec-root": "/run/docker",
         "deprecated-key-path": f"{folder}/key.json",
         "runtimes": {"plain": {"path": f"{folder}/runtime"}},
@@ -123,6 +129,9 @@ def _start(unpacked: Path, folder: Path, host: str) -> subprocess.Popen[bytes]:
         "XTABLES_LIBDIR": f"{libraries}/xtables",
         # Otherwise the engine would load an AppArmor profile into the machine's kernel.
         "container": "test",
+        "PYTHON": sys.executable,
+        "NAME_SERVER": _NAME_SERVER,
+        "NAME_SERVER_SCRIPT": str(Path(__file__).with_name("name_server.py")),
     }
     unshare = [program("unshare"), "--net", "--mount", "--pid", "--fork", "--mount-proc", "--kill-child"]
     command = [program("setpriv"), "--pdeathsig", "KILL", *unshare, "sh", "-ec", _START, "sh"]

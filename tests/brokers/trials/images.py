@@ -257,8 +257,8 @@ def tools_program() -> JavaProgram:
 
 @cache
 def mirror_program() -> JavaProgram:
-    """Return the program that runs MirrorMaker. Its jars are of an earlier release than the server's."""
-    return JavaProgram(_BROKERS / "MirrorMakerMain.java", "mirrormaker")
+    """Return the program that runs MirrorMaker."""
+    return JavaProgram(_BROKERS / "MirrorMakerMain.java", "mirrormaker-4")
 
 
 def java_command(main: JavaProgram) -> list[str]:
