@@ -18,8 +18,11 @@ class PlannedStores(NamedTuple):
 
 
 def may_shrink_stores(topology: Topology) -> bool:
-    """Return whether a design can give an earlier store a lower limit. Outside Kafka, only ``backlog`` states one."""
-    return topology.product == "kafka" or any(link.backlogs for link in topology.links)
+    """Return whether a design can give an earlier store a lower limit.
+
+    A topic that must be created has its own partitions and retention. For any other store, only ``backlog`` sets one.
+    """
+    return topology.forwarding.needs_topics or any(link.backlogs for link in topology.links)
 
 
 def planned_stores(design: Design) -> PlannedStores:

@@ -22,7 +22,8 @@ from momlint.model.topology.covering import TopicIndex, as_expression, overlap
 from momlint.model.topology.resolved import Link
 
 _REFRESH_SECONDS: Final = 30
-_EXPRESSIONS_OF_ROWS: Final = "<each flow's filters, with [.] for a dot and .* for a star>"
+#: It must not look like the key of a row, or the report would unfold a whole table to find that key.
+_EXPRESSIONS_OF_ROWS: Final = "<each flow's filters, with a dot as [.] and each star as .*>"
 
 
 def planned_flows(design: Design, uses: TopicUses, clusters: Sequence[PlannedCluster]) -> Iterator[PlannedFlow]:
