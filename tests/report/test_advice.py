@@ -81,9 +81,12 @@ def test_only_the_full_verdict_says_what_the_solver_relied_on(run):
     assert "z3 confirmed the result, but relied on the graph engine's paths" in check(run, text, "--verbose")
 
 
-def test_a_loop_is_not_followed_by_requirements_that_hold(run):
+def test_a_loop_is_followed_only_by_the_requirement_that_it_floods(run):
     out = check(run, RING.replace("qpid", "mosquitto"))
-    assert out.splitlines()[-1] == "Failed: 1 message loop."
+    assert out.splitlines()[-2:] == [
+        "Failed: 1 message loop.",
+        "  Requirement `news` (topology.yaml:6) fails: message loop at topology.yaml:4 (MOM801).",
+    ]
 
 
 def test_an_annotation_at_a_critical_link_does_not_repeat_the_error(run):

@@ -70,7 +70,7 @@ def prefix_mistake(prefix: str, syntax: Syntax, *, is_own_syntax: bool = True) -
     # The last level of a prefix is not complete, and neither is the empty one after a final separator.
     parts = prefix if facts.reserves_signs else facts.split(prefix)[:-1]
     if not facts.wildcards.isdisjoint(parts):
-        return FilterMistake(phrase("wildcard-in-prefix", prefix=prefix), "remove the wildcard")
+        return FilterMistake(phrase("wildcard-in-plain-prefix", prefix=prefix), "remove the wildcard")
     return _name_mistake(prefix.removesuffix(facts.separator), syntax) if prefix and is_own_syntax else None
 
 

@@ -48,6 +48,7 @@ def test_an_added_broker_changes_no_other_brokers_file_or_port(run):
     old, new = (yaml.safe_load(files["compose.yaml"]) for files in (before, after))
     assert new["name"] == old["name"]
     del old["services"]["wait-for-links"]
+    assert new["services"]["ready"]["depends_on"].pop("shop-0") == {"condition": "service_healthy"}
     assert old["services"]["hub"].pop("labels") != new["services"]["hub"].pop("labels")
     assert old["services"].items() < new["services"].items()
 
