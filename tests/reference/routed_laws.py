@@ -75,7 +75,9 @@ def more_never_helps(rng, topology, report):
     for topic, result in before.items():
         if (result == "fails" != after[topic]) or (result != "holds" == after[topic]):
             yield f"after {change.__name__}, {topic} {after[topic]} instead of {result}"
-    if not old.topics and not old.file_faults() and report.verdict.status == "failed" != larger.verdict.status:
+    # A further failure may give `takeover` something to check, which repairs MOM205.
+    has_fault = any(finding.severity == "error" and finding.code != "MOM205" for finding in report.findings)
+    if has_fault and not old.topics and not old.file_faults() and larger.verdict.status != "failed":
         yield f"after {change.__name__}, the status is {larger.verdict.status}"
 
 
