@@ -46,7 +46,8 @@ def reasons_in(text: str) -> Iterator[tuple[str, str]]:
     for call, scope in module.calls:
         literals = [argument.value for argument in arguments_of(call) if isinstance(argument, ast.Constant)]
         code = next((code for code in CODES if code in literals), REPORTERS.get(callee(call)))
-        if code:
+        # `gap` reports an uncertain address as MOM815, which has no kinds.
+        if code and not any(ast.unparse(keyword) == "effect=Effect.ADDRESS" for keyword in call.keywords):
             for argument in arguments_of(call):
                 yield from ((code, reason) for reason in module.reasons(argument, scope, set()))
 

@@ -283,9 +283,10 @@ MISTAKES = {
         "allow `sales.",
     ),
     "no server name": (BOTH_PUBLISH, (HUB, r"server_name.*\n", ""), ("MOM835", "hub-1.conf"), "set `server_name`"),
+    # The Alpine image reads the mounted file by default, and the plain one does not.
     "no command": (
         SHOPS,
-        ("compose.yaml", r" *command: \[\"--config.*\n", ""),
+        ("compose.yaml", r"-alpine((?s:.)*?\n) *command: \[\"--config.*\n", r"\1"),
         ("MOM835", "compose.yaml"),
         "mount it at `/nats-server.conf`",
     ),
