@@ -26,7 +26,7 @@ _COMPLAINT = re.compile(
 #: Brokers start side by side, so one may dial before its peer listens, or before Kafka has elected a controller.
 #: It then tries again. Whether it logs that depends on the machine's load.
 _EARLY_DIAL = re.compile(
-    r"Error (?:trying to connect|connecting to explicit gateway|creating bridge)"
+    r"Error (?:trying to connect|connecting to explicit gateway|creating bridge|resolving bridge address)"
     r"|RegistrationResponseHandler: channel manager timed out"
 )
 _log = logging.getLogger(__name__)

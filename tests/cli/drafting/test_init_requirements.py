@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 from pathlib import Path
 
@@ -162,4 +163,11 @@ def test_the_requirements_of_an_example_hold(run: Run, name: str) -> None:
     if name in ("activemq", "rabbitmq", "nats-chart", "instructions"):
         assert (after.verdict.requirements, "\n# topics:\n" in ran.out) == ((), True)
         return
+    if "\n# topics:\n" in ran.out:
+        # A loop floods each subscriber. The entries in comments must have no other fault.
+        assert {"MOM801 error", "MOM807 error"} & set(codes(before))
+        write({"topology.yaml": re.sub(r"(?m)^# (?=topics:$|failures:$|  )", "", ran.out)})
+        after = check("topology.yaml", render=is_rendered)
+        assert set(codes(after)) == set(codes(before))
+        assert "fails" in {entry.state for entry in after.verdict.requirements}
     assert after.proof.required_routes or after.summary.pairs or len(after.proof.claims) > len(before.proof.claims)
