@@ -254,10 +254,15 @@ class Network:
         return True
 
     def from_later_rounds(self, run):
-        """Return the copies of a run that have crossed a link twice, if a loop renames the message in each round."""
+        """Return the copies of a run that have crossed a link twice, if a loop renames the message in each round.
+
+        A copy with a name that its broker also gets in the first round is an ordinary duplicate.
+        """
         if all(copy.path[-1] in copy.path[:-1] for copy in run.copies if copy.loops):
             return set()
-        return {copy for copy in run.copies if len({(step.number, step.sender) for step in copy.path}) < len(copy.path)}
+        later = {copy for copy in run.copies if len({(hop.number, hop.sender) for hop in copy.path}) < len(copy.path)}
+        early = {(copy.header.broker, copy.header.topic) for copy in run.copies if copy not in later}
+        return {copy for copy in later if (copy.header.broker, copy.header.topic) not in early}
 
     def may_loop(self, broker, topic):
         """Return whether a message loops in some run. Each path is tried as if its copies won every race."""
