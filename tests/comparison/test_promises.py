@@ -73,7 +73,7 @@ def edit(file, old, new):
 @pytest.mark.parametrize(
     ("file", "old", "new", "expected"),
     [
-        ("shops.csv", "2,big", "2,bgi", "`stock` no longer requires 1 route from `shop-2` to `hq`"),
+        ("shops.csv", "2,big", "2,small", "`stock` no longer requires 1 route from `shop-2` to `hq`"),
         ("shops.csv", "3,small,30\n", "", "`sales/{id}` no longer requires 1 route from `shop-3` to `hq`"),
         ("shops.csv", "30", "45", "`max_latency_ms` rises from 30 to 45, for 1 route from `shop-3` to `hq`"),
         ("teams/stock.yaml", ", max_hops: 2", "", "`max_hops` rises from 2 to no limit, for 2 routes"),

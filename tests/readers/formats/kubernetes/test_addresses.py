@@ -31,7 +31,13 @@ def test_a_node_leads_to_the_pods_that_have_a_port_on_it(address, pod, container
 
 @pytest.mark.parametrize(
     ("type_", "port", "expected"),
-    [("NodePort", 31883, "Incomplete"), ("ClusterIP", 31883, "Proved"), ("NodePort", 1883, "Proved")],
+    [
+        ("NodePort", 31883, "Incomplete"),
+        ("ClusterIP", 31883, "Proved"),
+        ("NodePort", 1884, "Proved"),
+        # The address may be that of the pod itself.
+        ("ClusterIP", 1883, "Incomplete"),
+    ],
 )
 def test_kubernetes_may_pick_any_node_port(type_, port, expected):
     depot = dump(config_map("depot", "kiosk"), workload("depot"), service("depot", type=type_))
