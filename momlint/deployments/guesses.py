@@ -60,7 +60,7 @@ def may_be_guessed(finding: Finding) -> bool:
 def _deciding(finding: Finding, opened: OpenedDeployment, options: Options) -> Iterator[Guess]:
     """Yield the guesses that a finding depends on."""
     assert opened.deployment is not None
-    files = _inputs_of(opened.deployment)
+    files = inputs_of(opened.deployment)
     # The order of the kinds puts the guess first that needs no trial.
     for guess in sorted(opened.guesses, key=lambda guess: [*GuessKind].index(guess.kind)):
         identity = _identity(finding, opened, guess.kind)
@@ -69,7 +69,7 @@ def _deciding(finding: Finding, opened: OpenedDeployment, options: Options) -> I
             yield guess
 
 
-def _inputs_of(deployment: Deployment) -> tuple[str, ...]:
+def inputs_of(deployment: Deployment) -> tuple[str, ...]:
     """Return the files from which grouping finds a deployment again."""
     if deployment.described_by is not None and not deployment.is_supplement:
         return (deployment.described_by.file,)

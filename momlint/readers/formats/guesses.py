@@ -49,3 +49,5 @@ class Guess(NamedTuple):
     decides_all: bool = False
     #: The sample that was read.
     file: str = ""
+    #: The guessed name of a release.
+    name: str = ""

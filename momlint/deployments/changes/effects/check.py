@@ -292,7 +292,7 @@ class ChangeEffects:
             old = read_deployed(self.old_units, base.workspace)
         if not (old.resources or old.brokers or old.workloads):
             return []
-        new = read_deployed(self.new_units, workspace)
+        new = read_deployed(self.new_units, workspace, old.releases)
         contents = _contents(self._edited, workspace)
         compared = compare_deployed(old, new, contents)
         self.state = compared.state

@@ -13,9 +13,11 @@ from momlint.deployments.changes.effects.documents import field_value, location_
 from momlint.deployments.changes.effects.identities import scope_in
 from momlint.deployments.changes.effects.records import FieldValue, ManagedObject, Protection, persistence_of
 from momlint.deployments.changes.effects.workloads.reading import Workload, workloads_of
+from momlint.deployments.guesses import inputs_of
 from momlint.model.facts.stores import Cluster
 from momlint.model.network.broker import Broker
 from momlint.model.units import Deployment, Unit
+from momlint.readers.formats.guesses import GuessKind
 from momlint.readers.formats.model import Project, real_place
 from momlint.readers.inputs.deployment import contents_of, parts_of
 from momlint.readers.products.managed import BrokerImports, ImportedObject, ManagedField, ManagedResource
@@ -24,6 +26,7 @@ from momlint.source.credentials import mark_origins
 from momlint.source.gaps import Gap
 from momlint.source.template_variables import unknown_names
 from momlint.source.workspace import Workspace, attempt
+from momlint.units.listing import units_of
 from momlint.units.opening import open_unit
 
 _RESOURCE_NAME: Final = re.compile(r"[a-z0-9](?:[a-z0-9.-]{0,251}[a-z0-9])?")
@@ -61,26 +64,49 @@ class Deployed:
     #: The files that projects have read, and the files and scopes that may declare further resources.
     read_files: set[str] = field(default_factory=set)
     unread: set[str] = field(default_factory=set)
+    #: The guessed name of the release of each chart.
+    releases: dict[str, str] = field(default_factory=dict)
 
 
-def read_deployed(units: Sequence[Unit], workspace: Workspace) -> Deployed:
-    """Read some units. The files of one that cannot be read count as unread, and its check reports the failure."""
+def read_deployed(units: Sequence[Unit], workspace: Workspace, releases: Mapping[str, str] | None = None) -> Deployed:
+    """Read some units. The files of one that cannot be read count as unread, and its check reports the failure.
+
+    `releases` are the `Deployed.releases` of the base.
+    """
     deployed = Deployed()
-    for unit in units:
+    readings = [reading for given in units for reading in _with_release(given, workspace, releases or {})]
+    for unit, own_workspace in readings:
         if isinstance(unit, str):
-            _add_brokers(deployed, attempt(partial(_listed_brokers, unit, workspace)) or (), ())
+            _add_brokers(deployed, attempt(partial(_listed_brokers, unit, own_workspace)) or (), ())
         elif _may_have_objects(unit):
-            contents = None if unit.timed_out else attempt(partial(contents_of, unit, workspace))
+            contents = None if unit.timed_out else attempt(partial(contents_of, unit, own_workspace))
             deployed.unread.update(unit.unread if contents else unit.files)
             if contents:
                 _mark_credentials(*contents)
+                deployed.releases |= _guessed_releases(contents[1])
                 _add_resources(deployed, *contents)
                 imports = _add_brokers(deployed, *contents)
-                clusters = attempt(partial(_clusters, unit, workspace))
+                clusters = attempt(partial(_clusters, unit, own_workspace))
                 deployed.unread.update(unit.files if clusters is None else ())
                 for workload in workloads_of(clusters or (), *contents, imports):
                     deployed.workloads.setdefault((workload.managed.scope, workload.managed.address), workload)
     return deployed
+
+
+def _with_release(unit: Unit, workspace: Workspace, earlier: Mapping[str, str]) -> list[tuple[Unit, Workspace]]:
+    """Read the only chart of a unit with the name that was guessed `earlier`. A renamed chart keeps its release."""
+    if isinstance(unit, Deployment) and not unit.timed_out and any(entry.file in earlier for entry in unit.packages):
+        contents = attempt(partial(contents_of, unit, workspace))
+        guessed = _guessed_releases(contents[1]) if contents else {}
+        names = [earlier[chart] for chart, name in guessed.items() if earlier.get(chart, name) != name]
+        if names and len(guessed) == 1:
+            renamed = workspace._replace(variables={**workspace.variables, GuessKind.RELEASE_NAME.variable: names[0]})
+            return [(regrouped, renamed) for regrouped in units_of(inputs_of(unit), renamed)]
+    return [(unit, workspace)]
+
+
+def _guessed_releases(projects: Sequence[Project]) -> dict[str, str]:
+    return {project.file: guess.name for project in projects for guess in project.guesses if guess.name}
 
 
 def _clusters(deployment: Deployment, workspace: Workspace) -> list[Cluster]:

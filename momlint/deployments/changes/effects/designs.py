@@ -54,10 +54,16 @@ def _compared(old: LoadedTopology, new: LoadedTopology) -> Iterator[Change]:
     earlier = next_record({}, old_items)
     kinds, items = planned_stores(design_of(new).after(earlier))
     old_places = {(item.kind.noun, item.name): item.place for item in old_items}
+    refused: set[tuple[StoreName, Place, str]] = set()
     for change in changes_of(earlier, items, kinds, after):
-        if (store := change.outcome.store) is not None:
-            old_place = old_places.get((change.noun, change.difference.name), before.place)
-            yield _change(change.outcome, _object(store, old, old_place), _object(store, new, change.place))
+        outcome, store = change.outcome, change.outcome.store
+        # Each mirror of a topic refuses the same edit, and one correction repairs them all.
+        if store is None or (store, change.place, outcome.advice) in refused:
+            continue
+        if outcome.effect is Effect.REFUSED:
+            refused.add((store, change.place, outcome.advice))
+        old_place = old_places.get((change.noun, change.difference.name), before.place)
+        yield _change(outcome, _object(store, old, old_place), _object(store, new, change.place))
 
 
 def _change(outcome: Outcome, old: ManagedObject, new: ManagedObject) -> Change:

@@ -51,6 +51,7 @@ def name_guess(name: str, chart_name: str, manifest: Manifest, derived: Sequence
         f"the release has another name than `{name}`",
         "pass `--var HELM_RELEASE=NAME`",
         _commonest(names),
+        name=name,
     )
 
 

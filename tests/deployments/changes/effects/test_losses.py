@@ -263,3 +263,18 @@ def test_a_comment_accepts_only_the_loss_of_its_own_change():
 
     assert effects_in(check_change(configured(retention_ms=9000), commented(900))) == []
     assert effects_in(check_change({}, commented(90))) == ["MOM847 error"]
+
+
+def test_fewer_partitions_of_a_mirrored_topic_get_one_finding():
+    text = """\
+momlint: 1
+routing: {product: kafka}
+brokers: [quay, office, partner]
+links: [{from: quay, to: [office, partner], kind: identity}]
+topics:
+  berths: {publishers: [quay], subscribers: [office, partner], partitions: 24}
+"""
+    report = check_change({"topology.yaml": text}, {"topology.yaml": text.replace("24", "12")})
+    assert [(found.code, found.span.start.line) for found in report.findings if found.severity == "error"] == [
+        ("MOM842", 6)
+    ]

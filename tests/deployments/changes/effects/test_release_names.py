@@ -32,13 +32,19 @@ spec:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("old", "new", "severity"), [("name: shop", "name: store", "note"), ("-queues", "-broker", "error")]
+    ("suffix", "old", "new", "severities"),
+    [
+        ("-queues", "name: shop", "name: store", []),
+        ("-{{ .Chart.Name }}", "name: shop", "name: store", ["error"]),
+        ("-queues", "-queues", "-broker", ["error"]),
+    ],
 )
-def test_a_renamed_chart_is_no_certain_loss_but_a_renamed_workload_is(old, new, severity, tmp_path, monkeypatch):
+def test_claims_are_lost_only_if_the_same_release_renames_them(suffix, old, new, severities, tmp_path, monkeypatch):
     require_renderers()
     monkeypatch.chdir(tmp_path)
-    write(FILES)
+    files = {file: text.replace("-queues", suffix) for file, text in FILES.items()}
+    write(files)
     commit()
-    write({file: text.replace(old, new) for file, text in FILES.items()})
+    write({file: text.replace(old, new) for file, text in files.items()})
     findings = check(render=True, base="HEAD").findings
-    assert [finding.severity for finding in findings if finding.code == "MOM843"] == [severity]
+    assert [finding.severity for finding in findings if finding.code == "MOM843"] == severities

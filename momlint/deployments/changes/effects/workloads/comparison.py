@@ -82,8 +82,6 @@ def _edited(before: Workload, after: Workload) -> list[Change]:
     is_converted = value_of(old, "apiVersion").value != value_of(new, "apiVersion").value
     # A new overlay of the same file may be another environment. Only its path may give a release its name.
     is_guess = old.scope != new.scope if old.at.file == new.at.file else new.kind == "workload" and is_renamed
-    # A renamed chart changes the guessed name of its release, but not the real one.
-    is_guess |= is_renamed and before.assumed_release != after.assumed_release
     if not (is_moved or is_renamed or is_forced(new.fields) or is_converted or is_guess):
         traits.add("updated")
     if old.persistence in (Persistence.KEPT, Persistence.UNKNOWN):

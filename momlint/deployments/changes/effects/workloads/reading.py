@@ -24,7 +24,6 @@ from momlint.deployments.changes.effects.workloads.volumes import claim_of, stor
 from momlint.model.facts.stores import Cluster, ClusterMember
 from momlint.model.network.broker import Broker
 from momlint.readers.formats.guards import digest
-from momlint.readers.formats.guesses import GuessKind
 from momlint.readers.formats.model import Project, Service, ServiceDefinition, real_place
 from momlint.readers.formats.storage import FixedValues
 from momlint.readers.formats.terraform import MODULE_SUFFIXES
@@ -55,8 +54,6 @@ class Workload(NamedTuple):
     can_exist: bool = True
     #: The topics and queues of its cluster, with their limits.
     stores: tuple[ManagedObject, ...] = ()
-    #: What momlint assumes about the name of its Helm release, if no file states that name.
-    assumed_release: str = ""
 
 
 class _Runner(NamedTuple):
@@ -117,7 +114,6 @@ def _workload(runner: _Runner) -> Workload:
         folder_name="" if is_named else project.compose_name,
         can_exist=definition is None or _can_exist(definition, fields),
         stores=tuple(limited_stores(managed, runner.cluster, project, service.container.requests if service else ())),
-        assumed_release="".join(guess.assumption for guess in project.guesses if guess.kind is GuessKind.RELEASE_NAME),
     )
 
 
