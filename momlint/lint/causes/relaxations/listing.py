@@ -30,7 +30,16 @@ if TYPE_CHECKING:
     from momlint.findings import Finding
     from momlint.lint.causes.symptoms import Symptoms
 
-_KINDS: Final = (brokers, deduplication, links, selectors, filters, numbers, cells, further_links)
+_KINDS: Final = (
+    brokers.relaxations,
+    deduplication.relaxations,
+    links.relaxations,
+    selectors.relaxations,
+    filters.relaxations,
+    numbers.relaxations,
+    cells.relaxations,
+    further_links.relaxations,
+)
 
 
 def relaxations_for(symptoms: Symptoms, findings: Sequence[Finding]) -> list[Relaxation]:
@@ -43,8 +52,8 @@ def relaxations_for(symptoms: Symptoms, findings: Sequence[Finding]) -> list[Rel
     # Without requirements, any edit that stops the messages would seem to repair a loop.
     states_all_traffic = bool(topology.topics or topology.subscriptions) and not topology.partial_topics
     if symptoms.samples and (states_all_traffic or Fault.EXCESS not in symptoms.faults):
-        for kind in _KINDS:
-            relaxations += kind.relaxations(symptoms)
+        for edits_of_kind in _KINDS:
+            relaxations += edits_of_kind(symptoms)
     relaxations = [relaxation for relaxation in relaxations if implements_key(topology.product, relaxation.new_key)]
     unique: dict[object, Relaxation] = {}
     for relaxation in sorted(relaxations, key=lambda each: (each.tier, each.changes_requirement, -each.rating)):
