@@ -10,7 +10,7 @@ if TYPE_CHECKING:
     from pyspark.sql import DataFrame, SparkSession
 
     from momlint.findings import Report
-    from momlint.run.arguments import Arguments
+    from momlint.run.options import Arguments
 
 Path: TypeAlias = "str | os.PathLike[str]"
 
@@ -104,8 +104,8 @@ def inventory(
     from momlint.base.errors import UsageError
     from momlint.run.checking import inventory_run
     from momlint.run.workers.choose import on_spark
-    from momlint.run.workers.inventory import SparkInventory
-    from momlint.run.workers.supervisor import ShardLimits
+    from momlint.run.workers.pool import ShardLimits
+    from momlint.tools.inventory.export import SparkInventory
 
     # A session that momlint starts would end before the caller reads the tables.
     if not hasattr(spark, "range"):
@@ -185,7 +185,7 @@ def _arguments(
     baseline: Path | None,
     root: Path | None,
 ) -> Arguments:
-    from momlint.run.arguments import Arguments
+    from momlint.run.options import Arguments
 
     return Arguments(
         paths,

@@ -7,9 +7,9 @@ import re
 from collections.abc import Iterator
 from pathlib import Path
 
-from momlint.analysers.catalogue import rule_names, selector_named
 from momlint.base.faults import reasons_by_kind
 from momlint.base.phrasing import templates
+from momlint.findings.catalogue import rule_names, selector_named
 
 ROOT = Path(__file__).resolve().parent.parent
 #: A test must quote this many characters of a message to count.

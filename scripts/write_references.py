@@ -21,7 +21,7 @@ from momlint.model.topology.keys.reference import TopologyKey
 from momlint.model.topology.keys.wording import describe_values, meaning_of
 from momlint.model.topology.sections.protocol_keys import CORE_KEYS
 from momlint.report.assumptions import known_conditions
-from momlint.run import config as settings
+from momlint.run import settings
 
 FOLDER = Path(__file__).parents[1] / "docs" / "reference"
 

@@ -9,8 +9,8 @@ from __future__ import annotations
 import sys
 from pathlib import Path
 
-from momlint.analysers.catalogue import Rule, load_rules
 from momlint.cli.information.explain import effect, yields
+from momlint.findings.catalogue import Rule, load_rules
 
 FOLDER = Path(__file__).parents[1] / "docs" / "rules"
 HEADER = "<!-- Written by scripts/write_rule_pages.py from rules/; change it there. -->\n"

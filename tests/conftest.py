@@ -153,8 +153,8 @@ def repository(tmp_path, monkeypatch):
 @pytest.fixture
 def without_causes(monkeypatch):
     """Skip the searches for the edit that repairs a finding. They change no verdict, and take most of the time."""
-    monkeypatch.setattr("momlint.lint.searches.needs_root_causes", lambda *_: False)
-    monkeypatch.setattr("momlint.lint.searches.needs_corrections", lambda *_: False)
+    monkeypatch.setattr("momlint.checking.pipeline.needs_root_causes", lambda *_: False)
+    monkeypatch.setattr("momlint.checking.pipeline.needs_corrections", lambda *_: False)
 
 
 @pytest.fixture

@@ -150,7 +150,7 @@ def test_importing_momlint_loads_nothing() -> None:
     program = (
         "import sys; before = set(sys.modules); import momlint; "
         "print(sorted(set(sys.modules) - before)); momlint.Severity; "
-        "print('momlint.findings' in sys.modules, 'momlint.lint' in sys.modules)"
+        "print('momlint.findings' in sys.modules, 'momlint.checking' in sys.modules)"
     )
     done = subprocess.run(
         [sys.executable, "-c", program],

@@ -13,7 +13,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from tests.analysers.bridged.planted import PRODUCTS, plant
+from tests.prove.bridged.planted import PRODUCTS, plant
 
 
 def main(first: int = 10_000, count: int = 300) -> None:

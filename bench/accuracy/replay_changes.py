@@ -25,12 +25,12 @@ from collections.abc import Iterator
 from pathlib import Path, PurePosixPath
 
 from momlint.base.old_files import is_old
+from momlint.checking.base_revision import is_terraform, may_supply_values
+from momlint.checking.suppressions import CHANGE_RULES
 from momlint.findings import Finding, Severity
 from momlint.findings.baseline import NEVER
-from momlint.lint.selection import CHANGE_RULES
-from momlint.revisions.affected import is_terraform, may_supply_values
-from momlint.run.arguments import Arguments
 from momlint.run.checking import Run
+from momlint.run.options import Arguments
 
 
 def git(*arguments: str) -> str:

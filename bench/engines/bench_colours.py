@@ -20,10 +20,10 @@ from pathlib import Path
 
 import numpy as np
 
-from momlint.analysers.routed.recovery.planning import plan
-from momlint.analysers.routed.recovery.write import write_recovery
 from momlint.findings import Place
 from momlint.model.topology.resolved import Broker, Colour, Link, Topology
+from momlint.plan.recovery.tables import plan
+from momlint.plan.recovery.write import write_recovery
 
 HERE = Place(0, ())
 

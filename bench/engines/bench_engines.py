@@ -20,12 +20,12 @@ from typing import Any
 import networkx as nx
 import numpy as np
 
-from momlint.analysers.routed.graph import GraphEngine
-from momlint.analysers.routed.overlay.build import build_overlay
-from momlint.analysers.routed.overlay.form import Overlay
-from momlint.analysers.routed.questions.question import QueryProved, QueryUndecided, Refuted, RoutingQuery
 from momlint.findings import Place
+from momlint.model.routed.form import Overlay
+from momlint.model.routed.questions import QueryProved, QueryUndecided, Refuted, RoutingQuery
 from momlint.model.topology.resolved import Broker, Colour, Link, Topology
+from momlint.prove.routed.graph.engine import GraphEngine
+from momlint.prove.routed.next_hops.build import build_overlay
 
 
 def random_topology(n: int, *, colours: bool, seed: int = 1) -> Topology:
@@ -114,7 +114,7 @@ def main() -> None:
         "networkx": networkx_walks,
     }
     if not chosen.no_smt:
-        from momlint.analysers.routed.smt import SmtEngine
+        from momlint.solvers.routed import SmtEngine
 
         engines["smt"] = lambda overlay: SmtEngine().decide(overlay, ask_everything(overlay))
 

@@ -23,11 +23,11 @@ from collections.abc import Callable, Iterator, Sequence
 import networkx as nx
 import numpy as np
 
-from momlint.analysers.routed.graph import GraphEngine
-from momlint.analysers.routed.overlay.elements import Elements
-from momlint.analysers.routed.overlay.form import NO_HOP, NO_ROW, Overlay
-from momlint.analysers.routed.questions.question import Kind, Refuted, RoutingQuery
-from momlint.analysers.routed.smt import SmtEngine, expected_seconds
+from momlint.model.routed.arcs import Elements
+from momlint.model.routed.form import NO_HOP, NO_ROW, Overlay
+from momlint.model.routed.questions import Kind, Refuted, RoutingQuery
+from momlint.prove.routed.graph.engine import GraphEngine
+from momlint.solvers.routed import SmtEngine, expected_seconds
 
 
 def random_graph(n: int, links: int, seed: int) -> nx.Graph:

@@ -8,8 +8,8 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from bench.mistakes.making import TOPOLOGY
-from momlint.lint import Options
-from momlint.units.opening import open_unit
+from momlint.checking import Options
+from momlint.checking.reading import open_unit
 
 FOLDER = Path(__file__).parent / "estates"
 

@@ -18,10 +18,10 @@ import networkx as nx
 import numpy as np
 
 from bench.papers.chart import Line, line_chart
-from momlint.analysers.routed.recovery.planning import plan
-from momlint.analysers.routed.recovery.write import write_recovery
 from momlint.findings import Place
 from momlint.model.topology.resolved import Broker, Link, Tolerate, Topology
+from momlint.plan.recovery.tables import plan
+from momlint.plan.recovery.write import write_recovery
 
 NOWHERE = Place(0, ())
 DEGREE = 4

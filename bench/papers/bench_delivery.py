@@ -14,12 +14,11 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from statistics import mean, median
 
-from momlint.analysers.simulation.designs import POLICIES, SimulatedDesign, setting_of
-from momlint.analysers.simulation.outcomes import DeliveryOutcome
-from momlint.analysers.simulation.running import run
-from momlint.analysers.simulation.steps import ScriptNames, Step, read_script
 from momlint.base.access import Access
-from momlint.units.opening import open_bytes
+from momlint.checking.reading import open_bytes
+from momlint.tools.simulation.delivery import run
+from momlint.tools.simulation.scripts import ScriptNames, Step, read_script
+from momlint.tools.simulation.sites import POLICIES, DeliveryOutcome, SimulatedDesign, setting_of
 
 REPORT = Path(__file__).parents[2] / "examples" / "sites" / "report"
 SCRIPTS = ("one-publisher", "two-publishers", "three-publishers")

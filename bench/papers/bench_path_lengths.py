@@ -16,9 +16,8 @@ import networkx as nx
 
 from bench.papers.bench_condense import DEGREE, regular_topology
 from bench.papers.chart import Line, line_chart
-from momlint.analysers.routed.recovery.lookup import look_up
-from momlint.analysers.routed.recovery.planning import plan
 from momlint.model.topology.resolved import Topology
+from momlint.plan.recovery.tables import look_up, plan
 
 BROKERS = 32
 

@@ -29,8 +29,11 @@ import networkx as nx
 import numpy as np
 
 from bench.papers.bench_condense import DEGREE, regular_topology
-from momlint.analysers.simulation.faults import FailingElement, Incident, read_faults
-from momlint.analysers.simulation.overlays import (
+from momlint.base.access import Access
+from momlint.checking.reading import open_bytes
+from momlint.model.topology.sections.simulation_model import CablesEntry, OspfEntry, PcrtEntry, RrlEntry
+from momlint.tools.simulation.recovery import PROTOCOLS, RecoveryOutcome, layers_of, recover
+from momlint.tools.simulation.routers import (
     NO_HOP,
     Cable,
     PacketFlow,
@@ -39,11 +42,7 @@ from momlint.analysers.simulation.overlays import (
     shortest_hops,
     topology_of,
 )
-from momlint.analysers.simulation.recovering import PROTOCOLS, RecoveryOutcome, recover
-from momlint.analysers.simulation.rrl import layers_of
-from momlint.base.access import Access
-from momlint.model.topology.sections.simulation_model import CablesEntry, OspfEntry, PcrtEntry, RrlEntry
-from momlint.units.opening import open_bytes
+from momlint.tools.simulation.scripts import FailingElement, Incident, read_faults
 
 EXAMPLES = Path(__file__).parents[2] / "examples" / "simulation"
 BROKERS = 32
@@ -213,7 +212,7 @@ def show_paths(graphs: int, plots: Path | None) -> None:
     print(f"| paths over the busiest link, at most | {' | '.join(str(max(busiest[name])) for name in names)} |")
     print(f"| not served | {' | '.join(f'{unserved[name]:,}' for name in names)} |")
     if plots is not None:
-        from momlint.analysers.simulation.plots import plot_hops
+        from momlint.tools.simulation.plots import plot_hops
 
         (plots / "path-lengths.svg").write_text(plot_hops(hops), encoding="utf-8")
 
@@ -290,7 +289,7 @@ def show_timers(seeds: int, plots: Path | None) -> None:
                 curves.setdefault(f"{scene}, {'adaptive' if adaptive else 'fixed'}", []).append((delay, alarms))
             print(f"| {scene} | {heartbeat:g} | {2 / heartbeat:.0f} % | {' | '.join(cells)} |")
     if plots is not None:
-        from momlint.analysers.simulation.plots import plot_timers
+        from momlint.tools.simulation.plots import plot_timers
 
         (plots / "timers.svg").write_text(plot_timers(curves), encoding="utf-8")
 

@@ -33,10 +33,10 @@ from pathlib import Path
 
 import numpy as np
 
-from momlint.analysers.routed.overlay.build import build_overlay
-from momlint.analysers.routed.overlay.form import Overlay
-from momlint.analysers.routed.overlay.superpaths import super_paths
-from momlint.analysers.temporal.vocabulary import SpecVocabulary, names_of
+from momlint.model.formulas.vocabulary import SpecVocabulary, names_of
+from momlint.model.routed.form import Overlay
+from momlint.prove.routed.next_hops.build import build_overlay
+from momlint.prove.routed.reductions import super_paths
 
 ROOT = Path(__file__).resolve().parents[2]
 #: The published rendering times as (brokers, milliseconds).
@@ -78,7 +78,7 @@ def with_pairs(overlay: Overlay, pairs: Sequence[tuple[int, int]]) -> Overlay:
 def rendering(n: int, seed: int, *, all_pairs: bool) -> tuple[float, int]:
     """Return the CPU milliseconds to render the model of a random graph of `n` brokers, and its length."""
     from bench.engines.bench_smt import next_hops, random_graph
-    from momlint.analysers.routed.smv.models import render_overlay
+    from momlint.solvers.routed.smv import render_overlay
 
     graph = random_graph(n, 2 * n if n > 6 else 8, seed)
     hops = next_hops(graph, n)
@@ -143,8 +143,8 @@ def marked(overlay: Overlay, pairs: Sequence[tuple[int, int]]) -> int:
 
 def topics() -> None:
     """Print the remaining pairs and rendering times for fifty brokers, with and without sub-path detection."""
-    from momlint.analysers.routed.smv.models import render_overlay
     from momlint.model.topology import load_source
+    from momlint.solvers.routed.smv import render_overlay
     from momlint.source import read_source
 
     path = ROOT / "examples" / "fifty-brokers" / "topology.yaml"
@@ -174,13 +174,13 @@ def topics() -> None:
 
 def child(engine: str, file: str) -> None:
     """Check delivery in the pickled overlay with one engine and print the verdict."""
-    from momlint.analysers.routed.questions.question import Engine, RoutingQuery
+    from momlint.model.routed.questions import Engine, RoutingQuery
 
     with open(file, "rb") as stream:
         overlay: Overlay = pickle.load(stream)
     if engine == "nusmv, one specification per pair":
-        from momlint.analysers.routed.smv.models import render_overlay
-        from momlint.analysers.solving.nusmv import find_nusmv, run
+        from momlint.solvers.nusmv import find_nusmv, run
+        from momlint.solvers.routed.smv import render_overlay
 
         answers = run(
             find_nusmv(), render_overlay(overlay, numbered(overlay), all_pairs=True, loops=False), traces=False
@@ -188,23 +188,23 @@ def child(engine: str, file: str) -> None:
         print("Proved" if all(answer.holds for answer in answers) else "Refuted")
         return
     if engine == "nusmv, literal model":
-        from momlint.analysers.routed.smv.models import render_overlay
-        from momlint.analysers.solving.nusmv import find_nusmv, run
+        from momlint.solvers.nusmv import find_nusmv, run
+        from momlint.solvers.routed.smv import render_overlay
 
         text = render_overlay(overlay, numbered(overlay), all_pairs=True, loops=False, literal=True)
         print("Proved" if all(answer.holds for answer in run(find_nusmv(), text, traces=False)) else "Refuted")
         return
     chosen: Engine
     if engine == "nusmv":
-        from momlint.analysers.routed.smv.engine import SmvEngine
+        from momlint.solvers.routed.smv import SmvEngine
 
         chosen = SmvEngine()
     elif engine == "smt":
-        from momlint.analysers.routed.smt import SmtEngine
+        from momlint.solvers.routed import SmtEngine
 
         chosen = SmtEngine()
     else:
-        from momlint.analysers.routed.graph import GraphEngine
+        from momlint.prove.routed.graph.engine import GraphEngine
 
         chosen = GraphEngine()
     colours = np.arange(overlay.colours, dtype=np.int32)

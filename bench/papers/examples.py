@@ -7,12 +7,12 @@ from functools import cache
 from pathlib import Path
 
 import momlint
-from momlint.analysers.routed.overlay.build import build_overlay
-from momlint.analysers.routed.overlay.following import walk
-from momlint.analysers.routed.walk_ends import served_ends
 from momlint.findings import Finding
 from momlint.model.topology import load_source
 from momlint.model.topology.resolved import Topology
+from momlint.prove.routed.graph.latency import served_ends
+from momlint.prove.routed.next_hops.build import build_overlay
+from momlint.prove.routed.next_hops.routing import walk
 from momlint.source import read_source
 
 EXAMPLES = Path(__file__).parents[2] / "examples"

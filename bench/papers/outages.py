@@ -9,10 +9,10 @@ from statistics import mean, median
 from bench.papers.bench_recovery import EXAMPLES, known, six
 from bench.papers.examples import spaced
 from bench.papers.results import Result, Settings, compared, ranked
-from momlint.analysers.simulation.faults import read_faults
-from momlint.analysers.simulation.plots import plot_recovery
-from momlint.analysers.simulation.recovering import RecoveryOutcome, recover
 from momlint.model.topology.sections.simulation_model import OspfEntry
+from momlint.tools.simulation.plots import plot_recovery
+from momlint.tools.simulation.recovery import RecoveryOutcome, recover
+from momlint.tools.simulation.scripts import read_faults
 
 #: The timers that both documents call typical of OSPF, in seconds. Their experiment uses faster, unpublished ones.
 TYPICAL_OSPF = {"spf_delay": 5.0, "spf_hold": 10.0}

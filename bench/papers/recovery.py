@@ -13,9 +13,8 @@ from bench.papers.bench_recovery import BROKERS, FEW, LOOKS, MANY, fastest, mean
 from bench.papers.examples import spaced, topology
 from bench.papers.outages import outage
 from bench.papers.results import Result, Settings, compared, ranked
-from momlint.analysers.routed.recovery.lookup import look_up
-from momlint.analysers.routed.recovery.planning import plan
-from momlint.analysers.simulation.plots import plot_hops
+from momlint.plan.recovery.tables import look_up, plan
+from momlint.tools.simulation.plots import plot_hops
 
 #: Table IV: the colours of each route of broker 1, by destination and next hop.
 SUPER_TABLE = {(2, 2): "1 3 4", (3, 3): "1 2 4", (2, 3): "2", (3, 2): "3"}

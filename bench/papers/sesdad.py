@@ -7,9 +7,9 @@ from collections.abc import Iterator
 from bench.papers.bench_delivery import SCRIPTS, averaged, over_seeds, setting, steps, took
 from bench.papers.examples import errors
 from bench.papers.results import Result, Settings, compared, ranked
-from momlint.analysers.simulation.designs import POLICIES
-from momlint.analysers.simulation.plots import plot_deliveries
-from momlint.analysers.simulation.running import run
+from momlint.tools.simulation.delivery import run
+from momlint.tools.simulation.plots import plot_deliveries
+from momlint.tools.simulation.sites import POLICIES
 
 ROUTINGS, ORDERS = ("flooding", "filtering"), ("none", "fifo", "total")
 

@@ -102,8 +102,8 @@ def on_spark(file: Path, form: str = "json") -> tuple[Cost, list[StageCost]]:
     """Check a file on the active session. Return the stages that run shares."""
     from momlint.cli import main
     from momlint.run.workers.divided import QueryStage
+    from momlint.run.workers.pool import ChildSupervisor
     from momlint.run.workers.spark import OnSpark
-    from momlint.run.workers.supervisor import ChildSupervisor
 
     stages, run = [], OnSpark.run
     child_peaks, child_seconds, close = [], [], ChildSupervisor.close

@@ -14,15 +14,13 @@ from __future__ import annotations
 import argparse
 import time
 
-from momlint.analysers.clients.certificate import violation
-from momlint.analysers.clients.deciding import decide
-from momlint.analysers.clients.form import PubsubModel
-from momlint.analysers.clients.queries import invariant_of
-from momlint.analysers.clients.read import read
-from momlint.analysers.clients.states import ClientQuery
-from momlint.analysers.solving.limits import GaveUp, SolverLimits
 from momlint.base.access import Access
-from momlint.units.opening import open_bytes
+from momlint.checking.reading import open_bytes
+from momlint.rules.protocols.clients.certificate import violation
+from momlint.rules.protocols.clients.form import ClientQuery, PubsubModel
+from momlint.rules.protocols.clients.queries import decide, invariant_of
+from momlint.rules.protocols.clients.read import read
+from momlint.solvers.sessions import GaveUp, SolverLimits
 
 #: (clients of the property, notify, messages, workers, states).
 SMALL = [

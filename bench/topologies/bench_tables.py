@@ -25,7 +25,7 @@ from pathlib import Path
 
 from bench.topologies.bench_estates import CHECKOUT, Run, check
 from bench.topologies.registries import SHAPES, TEAMS, write_listed, write_registry
-from momlint.analysers.bridged.context import SECONDS
+from momlint.rules.bridged.context import SECONDS
 
 #: The most CPU seconds of a check.
 LIMIT = 900

@@ -33,7 +33,7 @@ from pathlib import Path
 from bench.topologies.bench_estates import CHECKOUT, Run, check
 from bench.topologies.catalogues import SHAPES, Size, write
 from bench.topologies.plain_catalogue import timed
-from momlint.analysers.bridged.context import SECONDS
+from momlint.rules.bridged.context import SECONDS
 
 #: The most CPU seconds of a check.
 LIMIT = 900
@@ -148,11 +148,11 @@ class Benchmark:
 
 def _seconds_to_send(file: Path) -> float:
     """Return the CPU seconds to pack and to load one item of a topology."""
-    from momlint.analysers.bridged.model.form import net_of
     from momlint.base.access import Access
-    from momlint.run.workers.frames import packed, unpacked
+    from momlint.checking.reading import open_bytes
+    from momlint.model.bridged.form import net_of
+    from momlint.run.workers.pool import packed, unpacked
     from momlint.source.collector import collector_paused
-    from momlint.units.opening import open_bytes
 
     with collector_paused():
         (loaded,) = open_bytes(file.read_bytes(), str(file), Access.of(str(file))).topologies

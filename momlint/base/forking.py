@@ -2,7 +2,7 @@
 
 A copy has the modules and the input that this process has loaded, so it starts at once and receives only task numbers.
 Workers only save time: this process runs each task whose result does not arrive, and so reports every failure itself.
-The pool of `momlint.run.workers.processes` instead limits the time and memory of each worker, and needs no ``fork``.
+The pool of `momlint.run.workers.pool` instead limits the time and memory of each worker, and needs no ``fork``.
 
 Each worker has its own pipe. The workers of `concurrent.futures` share one, so that pool hangs if a worker is killed
 while it sends a result.

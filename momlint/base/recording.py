@@ -251,7 +251,7 @@ def paused() -> Iterator[None]:
 def note_answer(query: tuple[str, ...], answer: object) -> None:
     """Record the answer to a query that was computed inside `paused`.
 
-    `momlint.run.cache.evidence` must know the query.
+    `momlint.run.cache.steps` must know the query.
     """
     if Recording.running:
         Recording.running.note(query, answer)

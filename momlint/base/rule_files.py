@@ -1,4 +1,4 @@
-"""Reads the files in ``rules/`` and their traits. `momlint.analysers.catalogue` builds the rules from those files.
+"""Reads the files in ``rules/`` and their traits. `momlint.findings.catalogue` builds the rules from those files.
 
 Shared code asks for a trait, as in ``traits_of(finding.code).is_syntax_error``, and lists no codes. A plain check
 without findings reads no rule file, so test a cheaper condition first on that path.

@@ -16,7 +16,7 @@ from momlint.base.progress import announce
 from momlint.base.read_cache import keep_content, kept_content, once_per_run
 from momlint.base.recording import Recording, note_ruled_out, note_search, note_use, was_ruled_out
 
-#: A pure function of an argument and a file's content. `momlint.run.cache.evidence` must know it.
+#: A pure function of an argument and a file's content. `momlint.run.cache.steps` must know it.
 ContentTest: TypeAlias = Callable[[str, bytes], bool]
 
 

@@ -1,6 +1,6 @@
 """Turns termination signals into an exception, so that clean-up code runs.
 
-Child programs end with momlint (see `momlint.analysers.solving.nusmv` and `momlint.run.workers.child`). Temporary files
+Child programs end with momlint (see `momlint.solvers.nusmv` and `momlint.run.workers.pool`). Temporary files
 and Java processes do not, so create them inside `raising_on_termination`. This module imports nothing from momlint.
 """
 

@@ -14,7 +14,7 @@ from typing import Any, Protocol, TypeAlias, TypeVar
 
 T = TypeVar("T")
 
-#: The name and the arguments of a query that `momlint.run.cache.answers` can repeat.
+#: The name and the arguments of a query that `momlint.run.cache.steps` can repeat.
 Query: TypeAlias = tuple[Any, ...]
 
 #: States that a result depends on something that no query covers.

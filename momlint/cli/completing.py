@@ -8,7 +8,7 @@ from typing import Any
 
 def codes(incomplete: str) -> list[tuple[str, str]]:
     """Complete the last code, prefix or name in a list such as ``MOM3,MOM6``. Each result has a description."""
-    from momlint.analysers.catalogue import rule_names
+    from momlint.findings.catalogue import rule_names
 
     before, comma, last = incomplete.rpartition(",")
     known_rules = [(rule.code, rule.id) for rule in rule_names()]
@@ -19,14 +19,14 @@ def codes(incomplete: str) -> list[tuple[str, str]]:
 
 def rules(incomplete: str) -> list[tuple[str, str]]:
     """Complete a rule code, or the name of a rule or kind."""
-    from momlint.analysers.catalogue import rule_names
+    from momlint.findings.catalogue import rule_names
 
     known_rules = [(rule.code, rule.id) for rule in rule_names()]
     return [pair for pair in known_rules if pair[0].startswith(incomplete)] + _names(incomplete)
 
 
 def _names(incomplete: str) -> list[tuple[str, str]]:
-    from momlint.analysers.catalogue import load_kinds, rule_names
+    from momlint.findings.catalogue import load_kinds, rule_names
 
     if not incomplete.islower():
         return []

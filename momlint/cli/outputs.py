@@ -11,16 +11,16 @@ from momlint.cli import exits
 from momlint.cli.console import coloured, columns, complain, write
 from momlint.findings import Severity
 from momlint.readers.inputs.discovery import discover
-from momlint.run import config
-from momlint.run.arguments import Arguments
+from momlint.run import settings as config
+from momlint.run.options import Arguments
 
 if TYPE_CHECKING:
-    from momlint.analysers.custom_rules.form import CustomRule
+    from momlint.checking import Options
     from momlint.findings import Report
-    from momlint.lint import Options
+    from momlint.model.custom_rules.form import CustomRule
     from momlint.report import RenderedReport
     from momlint.report.options import Notes
-    from momlint.run.config import Config, FailOnName, FormatName
+    from momlint.run.settings import Config, FailOnName, FormatName
 
 
 #: The environment variables that hold the repository root, for formats whose paths are relative to it.
@@ -69,7 +69,7 @@ def report_style(arguments: Arguments, settings: Config, options: Options) -> Re
 
 def render_report(report: Report, arguments: Arguments, style: ReportStyle, also: str | None = None) -> RenderedReport:
     """Render the report for the main output, or for the extra file `also`."""
-    from momlint.analysers.catalogue import load_rules
+    from momlint.findings.catalogue import load_rules
     from momlint.report import render
 
     root = next(filter(None, map(os.environ.get, _ROOTS.get(style.form, ()))), None)
@@ -148,8 +148,8 @@ def write_certificate(certificate: str, report: Report, code: int, *, force: boo
     if report.uncertified or not report.certificates:
         complain(f"momlint: error: {certificate} is not written: a certificate must cover every topology")
         return exits.FAULT
-    from momlint.analysers.routed.certificate.form import write as certificate_of
     from momlint.cli.output_files import FileKind
+    from momlint.prove.certificates.routed.form import write as certificate_of
 
     write(certificate_of(report.certificates), certificate, force=force, kind=FileKind.CERTIFICATE)
     return code

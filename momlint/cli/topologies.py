@@ -11,16 +11,14 @@ from momlint.base.phrasing import listed
 from momlint.cli.console import Output, complain, read_stdin, refuse_input
 from momlint.model.opened import Opened
 from momlint.readers.inputs.discovery import discover
-from momlint.run import config
-from momlint.run.arguments import Arguments
-from momlint.run.config import did_you_mean
-from momlint.run.reading import ReadingOptions
+from momlint.run import settings as config
+from momlint.run.options import Arguments, ReadingOptions
+from momlint.run.settings import did_you_mean
 
 if TYPE_CHECKING:
     from momlint.model.topology import LoadedTopology
     from momlint.model.topology import Topology as ResolvedTopology
-    from momlint.run.checking import Run
-    from momlint.run.opening import Opener
+    from momlint.run.checking import Opener, Run
     from momlint.tools.flow.topology import OpenedTopology
 
 #: The most names that an error lists.
@@ -42,7 +40,7 @@ def load(
     unless exactly one topology matches. Only `name` selects the topology of a router network's addresses.
     Also raise it if one of the command's `outputs` would overwrite an input.
     """
-    from momlint.analysers.registry import complete
+    from momlint.rules.analysers import complete
 
     run = run_of([path], reading)
     units = open_run(run, reading)
@@ -196,7 +194,7 @@ def open_run(
     opener: Opener | None = None,
 ) -> list[Opened]:
     """Open the inputs of a run, as `open_all` does."""
-    from momlint.run.opening import open_units
+    from momlint.run.checking import open_units
 
     opened = open_units(run, lambda: read_stdin(reading.max_bytes) if stdin is None else stdin, opener=opener)
     failures = [failure for failure in run.inputs.failures if not (allow_empty and discover.is_nothing_found(failure))]

@@ -2,59 +2,88 @@
 
 The comparison runs in the main process, between grouping and checking. It copies the base only if an input may read
 an edited file.
+
+Reduces the large tables of a topology file to the rows that a comparison with its base needs.
+
+Those are the rows of the anchors, of the stems whose rows differ, and of the stems with a finding (see
+`momlint.lint.classes`). Both revisions keep the same stems, and each row keeps its line.
+
+Reports the changed paths that ``check --base`` cannot compare: submodules, parts of a folder, and large tables.
 """
 
 from __future__ import annotations
 
 import os
+import re
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 from functools import cache, partial
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
-from momlint.analysers.catalogue import selector_of
 from momlint.base.access import CONFIGURATIONS
 from momlint.base.errors import UsageError
 from momlint.base.old_files import is_old, plain_name
-from momlint.base.phrasing import Phrase
+from momlint.base.phrasing import Phrase, phrase
 from momlint.base.read_cache import real_path
 from momlint.base.recording import paused
 from momlint.base.shell_words import shell_word
 from momlint.base.table_limit import MAX_ROWS, Dependent
-from momlint.comparison.causes.subjects import subjects_of
-from momlint.comparison.opened_files import OpenedFiles
-from momlint.comparison.proofs.check import CheckedUnit, LostProofs
-from momlint.comparison.proofs.former import FormerProofs, topology_file_of
-from momlint.comparison.proofs.losses import PROOF_LOST
-from momlint.comparison.uncompared import changed_submodules, moved_part, table_not_compared
-from momlint.comparison.versions import FileVersions
+from momlint.checking import FileResult, Options, merge
+from momlint.checking.base_revision import (
+    BaseCopy,
+    ComparisonArguments,
+    is_grouped,
+    is_within,
+    may_supply_values,
+    names_in,
+    text_of,
+)
+from momlint.checking.large_tables.commands import (
+    MAX_STEMS,
+    catalogue_of,
+    change_between,
+    one_of_each_class,
+    sample_of,
+    stems_with_findings,
+)
+from momlint.checking.large_tables.slices import EDITED_CATALOGUES, Catalogue
+from momlint.checking.pipeline import lint_unit
+from momlint.checking.reading import files_of
+from momlint.checking.results import add_problem, guarded
+from momlint.comparison.causes.search import subjects_of
+from momlint.comparison.proofs.check import CheckedUnit, FormerProofs, LostProofs, topology_file_of
+from momlint.comparison.proofs.routes import PROOF_LOST
+from momlint.comparison.versions import FileVersions, OpenedFiles
 from momlint.deployments.changes.comparison import DeploymentChanges
 from momlint.findings import Finding, Problem, Report
-from momlint.lint import FileResult, Options, merge
-from momlint.lint.failures import guarded
-from momlint.lint.results import add_problem
-from momlint.lint.units import lint_unit
+from momlint.findings.catalogue import selector_of
+from momlint.findings.locations import FILE_START
 from momlint.model.units import Unit
 from momlint.model.written_files import LIST_FILE
 from momlint.readers.inputs.discovery.discover import STDIN
 from momlint.readers.inputs.kinds import IGNORED, TOPOLOGY
-from momlint.revisions.affected import is_grouped, is_within, may_supply_values, names_in
-from momlint.revisions.arguments import ComparisonArguments
-from momlint.revisions.base_copy import BaseCopy, text_of
-from momlint.revisions.changed_texts import ChangedTexts
-from momlint.revisions.edited_files import EditedFiles, edited_files, relative_name
-from momlint.revisions.git import SUBMODULE, SYMLINK, GitRepository, TreeEntry
-from momlint.revisions.moves import files_at, former_paths, moved_files
-from momlint.revisions.revision import blob_reader, copy_of_entries
 from momlint.source.decoding import Text, decode
+from momlint.source.large_tables import CsvPart
+from momlint.source.revisions.git import (
+    SUBMODULE,
+    SYMLINK,
+    EditedFiles,
+    GitRepository,
+    TreeEntry,
+    blob_reader,
+    copy_of_entries,
+    edited_files,
+    relative_name,
+)
+from momlint.source.revisions.hunks import ChangedTexts, files_at, former_paths, moved_files
 from momlint.source.workspace import Workspace
-from momlint.units.listing import files_of
 
 if TYPE_CHECKING:
     from momlint.comparison.promises.check import WeakerPromises
+
 
 #: The time limit allows for this many readings of each input.
 _READINGS = 10
@@ -228,7 +257,6 @@ class BaseComparison:
         reduced: set[str] = set()
         if self._copy is None or not by_class:
             return options, reduced
-        from momlint.comparison.changed_rows import changed_rows
 
         for result in by_class:
             file = result.file or ""
@@ -342,8 +370,7 @@ class BaseComparison:
         deletes_list = any(os.path.basename(file) == LIST_FILE for file in texts.edited.deleted)
         if not (edits_topology or settings_files or deletes_list):
             return FileResult()
-        from momlint.comparison.promises.check import notes_of
-        from momlint.comparison.promises.dropped_checks import DroppedChecks
+        from momlint.comparison.promises.check import DroppedChecks, notes_of
 
         promises = self._promises
         checks = DroppedChecks(self._copied(), texts, self._used.union(self._kinds), options.workspace())
@@ -362,8 +389,7 @@ class BaseComparison:
         has_baseline = options.baseline.known and any(result.findings for result in results)
         if not (has_other_settings or has_baseline or (rule_files and texts.edited.deleted)):
             return FileResult()
-        from momlint.comparison.promises.check import notes_of
-        from momlint.comparison.promises.looser_settings import LooserSettings
+        from momlint.comparison.promises.check import LooserSettings, notes_of
 
         new = self.arguments.read_gate(self.arguments.paths, str)
         if not (has_other_settings or texts.edited.deleted or relative_name(new.baseline_file or "") in self._edited):
@@ -514,3 +540,80 @@ def _missing_sources(result: FileResult, versions: FileVersions) -> dict[str, Se
 def _files_in(finding: Finding) -> Iterator[str]:
     yield from (finding.file, finding.stable_location[0])
     yield from (place.file for place in (*finding.related, *finding.steps))
+
+
+class ChangedRows(NamedTuple):
+    """The content of each reduced table by its real path, in the work tree and in the base.
+
+    `sources` has the lines of those in the work tree, by file.
+    """
+
+    new: dict[str, bytes]
+    old: dict[str, bytes]
+    sources: dict[str, Sequence[str]]
+
+
+def changed_rows(file: str, result: FileResult, base: BaseCopy, options: Options) -> ChangedRows:
+    """Reduce the tables of a file that was checked by class. Raise `Dependent` if that is impossible."""
+    new = EDITED_CATALOGUES.take(file, None) or catalogue_of(file, options)
+    with base.entered():
+        old = catalogue_of(file, replace(options, root=base.workspace.root))
+    change = change_between(old, new)
+    # Without the stems that have a finding, the base would seem to have had a proof of them.
+    stems = {*change.edited, *change.needed, *stems_with_findings(new, result)}
+    if not change.has_same_entries:  # An edited entry may promise less for any class.
+        stems.update(one_of_each_class(old))
+    if len(stems) > MAX_STEMS:
+        raise Dependent(f"the change or its findings concern more than {MAX_STEMS:,} topics")
+    contents, sources = _reduced(new, stems)
+    with base.entered():
+        old_contents, _ = _reduced(old, stems)
+    return ChangedRows(contents, old_contents, sources)
+
+
+def _reduced(catalogue: Catalogue, stems: set[str | None]) -> tuple[dict[str, bytes], dict[str, Sequence[str]]]:
+    """Return the content and the lines of each table with only some stems. None stands for the skipped rows."""
+    slice_ = sample_of(catalogue, stems)
+    contents = {}
+    sources: dict[str, Sequence[str]] = {}
+    for table in catalogue.tables:
+        part = slice_.tables[table.file]
+        if not isinstance(part, CsvPart):
+            raise Dependent(f"`{table.file}` is a Parquet table")
+        contents[real_path(table.file)] = part.data()
+        # This also marks the unused cells for every reader of the same content.
+        sources |= table.sources(part)
+    return contents, sources
+
+
+def changed_submodules(
+    repository: GitRepository, edited: EditedFiles, paths: Collection[str], used: Collection[str], workspace: Workspace
+) -> Iterator[Problem]:
+    """Yield each submodule of the base that has left its commit, if it lies at the `paths` or has a `used` file."""
+    old = {name: entry.object_id for name, entry in edited.entries.items() if entry.mode == SUBMODULE}
+    new = repository.submodules() if old else {}
+    file = relative_name(repository.work_tree / ".gitmodules")
+    for name, commit in old.items():
+        path = relative_name(repository.work_tree / name)
+        if new.get(name) == commit or workspace.excludes(path):
+            continue
+        if is_within(path, {*map(real_path, paths)}) or any(read.startswith(f"{path}/") for read in used):
+            span, text = FILE_START, text_of(file, workspace)
+            if text and (entry := re.search(rf"(?m)path *= *({re.escape(name)})\s*$", text.text)):
+                span = text.span(*entry.span(1))
+            help_ = f"run `momlint check --base {commit[:12]}` in the submodule"
+            if name not in new:
+                help_ = "review what the removed submodule deployed"
+            yield Problem("MOM848", span, phrase("submodule-not-compared", path=path), help_, file=file)
+
+
+def table_not_compared(file: str, why: str) -> Problem:
+    """Describe a topology file whose tables are too large to compare as a whole, and cannot be reduced."""
+    help_ = "review the removed and edited rows yourself, or divide the change"
+    return Problem("MOM848", FILE_START, phrase("table-not-compared", why=why), help_, file=file)
+
+
+def moved_part(path: str, former: str, file: str) -> Problem:
+    """Describe a path that has a part of the `former` folder. The other parts would seem to be removed."""
+    message = phrase("moved-part-not-compared", path=path, former=former)
+    return Problem("MOM848", FILE_START, message, "check a folder that contains all the parts", file=file)

@@ -6,26 +6,24 @@ import os
 from collections.abc import Iterator, Sequence
 from functools import partial
 
-from momlint.analysers.catalogue import rule_name
 from momlint.base.phrasing import reason_of
-from momlint.comparison.opened_files import OpenedFiles
-from momlint.comparison.proofs.former import topology_file_of
+from momlint.checking.base_revision import BaseCopy, names_in
+from momlint.checking.options import Options
+from momlint.checking.reading import contents_alone, open_unit
+from momlint.comparison.proofs.check import topology_file_of
+from momlint.comparison.versions import OpenedFiles
 from momlint.findings import Problem, Severity
+from momlint.findings.catalogue import rule_name
 from momlint.findings.meaning import FindingRole
-from momlint.lint.options import Options
 from momlint.model.facts.forwarding import PLANNED_PRODUCTS
 from momlint.model.opened import Opened, without_included
 from momlint.model.topology.load import LoadedTopology, read_without_tables
 from momlint.model.units import Unit
-from momlint.revisions.affected import names_in
-from momlint.revisions.base_copy import BaseCopy
-from momlint.revisions.changed_texts import ChangedTexts
-from momlint.revisions.edited_files import relative_name
 from momlint.source.readers import read_any
+from momlint.source.revisions.git import relative_name
+from momlint.source.revisions.hunks import ChangedTexts
 from momlint.source.utf8 import as_utf8
 from momlint.source.workspace import Workspace, attempt
-from momlint.units.alone import contents_alone
-from momlint.units.opening import open_unit
 
 
 def edited_designs(

@@ -1,21 +1,53 @@
-"""Relates findings to the two versions of a file that ``check --base`` compares."""
+"""Shares the bridged topology files that one step of a comparison has read with the later steps.
+
+Relates findings to the two versions of a file that ``check --base`` compares.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import cache
+from typing import TYPE_CHECKING
 
 from momlint.base.old_files import is_old, old_name, plain_name
+from momlint.checking.analysing import open_input
+from momlint.checking.options import covers
+from momlint.checking.pipeline import ALONE
+from momlint.checking.suppressions import CHANGE_RULES
 from momlint.findings import RENAMED_RULES, Finding, Position, Related, Span
-from momlint.lint.options import covers
-from momlint.lint.selection import CHANGE_RULES
 from momlint.model.network.comments import suppressions_of
-from momlint.revisions.edited_lines import LineBlock, line_blocks
+from momlint.model.opened import Opened
+from momlint.model.units import Unit
 from momlint.source.decoding import Text
+from momlint.source.revisions.hunks import LineBlock, line_blocks
 from momlint.source.suppressions import Suppression
 
+if TYPE_CHECKING:
+    from momlint.checking.options import Options
+
+
 _COMMENT_SIGNS = ("#", "//")
+
+
+class OpenedFiles:
+    """The files of one revision. A routed file is read again, because a check attaches its recovery tables."""
+
+    def __init__(self, known: Iterable[tuple[Unit, Opened]] = ()) -> None:
+        self._by_file: dict[str, Opened] = {}
+        for unit, opened in known:
+            topologies = [loaded.topology for loaded in opened.topologies]
+            is_bridged = all(topology is not None and topology.protocol == "relay" for topology in topologies)
+            if isinstance(unit, str) and is_bridged and not opened.joined:
+                self._by_file[unit] = opened
+
+    def known(self, unit: Unit) -> Opened | None:
+        """Return a unit if it has been read already."""
+        return self._by_file.get(unit) if isinstance(unit, str) else None
+
+    def open(self, unit: Unit, options: Options) -> Opened:
+        """Return a unit, and read it if necessary. Raise as `open_input` does."""
+        return self.known(unit) or open_input(unit, options, ALONE)
 
 
 class FileVersions:

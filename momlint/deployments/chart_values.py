@@ -9,15 +9,15 @@ from typing import TYPE_CHECKING
 
 from momlint.base.credentials import FileCredentials, SourceLines, credentials_of
 from momlint.base.faults import FaultTrait, traits_in, wrong_value_in
+from momlint.checking.results import moved
 from momlint.findings import Finding, Related, Span
 from momlint.findings.masking import mask_lines
 from momlint.findings.meaning import FindingRole
-from momlint.lint.moving import moved
 
 if TYPE_CHECKING:
-    from momlint.analysers.interface import FleetServices
-    from momlint.lint.options import Options
-    from momlint.lint.results import FileResult
+    from momlint.checking.options import Options
+    from momlint.checking.results import FileResult
+    from momlint.prove.interface import FleetServices
     from momlint.readers.inputs.opened import OpenedDeployment
     from momlint.source.origin import EmbeddedPiece
 

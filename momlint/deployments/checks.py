@@ -5,18 +5,17 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
-from momlint.analysers.interface import FleetServices
+from momlint.checking.adjusting import DeploymentPasses, apply, topology_parts
+from momlint.checking.merging import add_supplement
+from momlint.checking.options import Options
+from momlint.checking.pipeline import needs_corrections
+from momlint.checking.results import FileResult
 from momlint.deployments import counts, incomplete
 from momlint.deployments.claims import add_claims
 from momlint.deployments.finishing import finish_deployment
 from momlint.findings import Severity
-from momlint.lint.deployment_passes import DeploymentPasses, apply
-from momlint.lint.options import Options
-from momlint.lint.passes import topology_parts
-from momlint.lint.results import FileResult
-from momlint.lint.searches import needs_corrections
-from momlint.lint.supplements import add_supplement
 from momlint.model.opened import Opened
+from momlint.prove.interface import FleetServices
 from momlint.readers.inputs.opened import OpenedDeployment
 
 _DUPLICATES: Final = "MOM804"

@@ -11,10 +11,10 @@ from collections.abc import Collection, Sequence
 from typing import TYPE_CHECKING, Final
 
 from momlint.base.hosts import CLUSTER_NETWORK, MULTI_CLUSTER, service_of
+from momlint.checking.adjusting import topology_parts
+from momlint.checking.results import FileResult, add_proof
 from momlint.findings import Proof
 from momlint.findings.verdict import Condition, Limit, Property, ReachingClient, Standing
-from momlint.lint.passes import topology_parts
-from momlint.lint.results import FileResult, add_proof
 from momlint.readers.inputs.opened import OpenedDeployment
 from momlint.readers.products.registry import PRODUCTS
 

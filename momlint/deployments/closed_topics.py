@@ -11,17 +11,17 @@ from dataclasses import replace
 from functools import cache
 from typing import TYPE_CHECKING, Final
 
-from momlint.analysers.bridged.model.form import net_of
-from momlint.analysers.bridged.plan.logins import OPERATOR
-from momlint.analysers.bridged.storage.route_ends import RouteFinder
 from momlint.base.loading import load
 from momlint.base.phrasing import phrase
+from momlint.checking.results import FileResult, TopologyFindings, add_problem
 from momlint.findings import Affected, Problem
-from momlint.lint.results import FileResult, TopologyFindings, add_problem
+from momlint.model.bridged.form import net_of
 from momlint.model.network.protocols import translated
+from momlint.plan.design import OPERATOR
+from momlint.prove.bridged.stores.routes import RouteFinder
 
 if TYPE_CHECKING:
-    from momlint.lint.options import Options
+    from momlint.checking.options import Options
     from momlint.model.facts.clients import Direction
     from momlint.model.network.broker import Broker
     from momlint.model.network.network import Network

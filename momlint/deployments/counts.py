@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-from momlint.analysers.interface import FleetServices
 from momlint.base.phrasing import phrase
+from momlint.checking.options import Options
+from momlint.checking.results import FileResult, add_problem
 from momlint.findings import CheckedRequirement, Position, ProvedStatement, Span
 from momlint.findings.census import CensusEntry, WorkloadOutcome, WorkloadRole
 from momlint.findings.verdict import EngineUse, Property, add_engine_use
-from momlint.lint.options import Options
-from momlint.lint.results import FileResult, add_problem
 from momlint.model.network.broker import Broker
 from momlint.model.opened import Opened, real_location
 from momlint.model.topology.load import section_place
+from momlint.prove.interface import FleetServices
 from momlint.readers.inputs.opened import OpenedDeployment
 from momlint.readers.products.registry import PRODUCTS
 from momlint.source.gaps import Effect, gap
@@ -22,7 +22,7 @@ def count_scenarios_once(
 ) -> FileResult:
     """Count a failure scenario once, even if several parts of the network have checked it."""
     if result.proof.scenarios and not result.summary.undecided and len(opened.network_parts) > 1:
-        from momlint.lint.shared_scenarios import repeated_scenarios
+        from momlint.checking.merging import repeated_scenarios
 
         result.proof.scenarios -= repeated_scenarios(opened.network_parts)
     return result

@@ -19,12 +19,12 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING
 
-from momlint.analysers.interface import FleetServices
+from momlint.checking.adjusting import analyse_input
+from momlint.checking.options import Options
+from momlint.checking.results import FileResult, refutes
 from momlint.findings.baseline import NEVER
 from momlint.findings.verdict import Property
-from momlint.lint.options import Options
-from momlint.lint.passes import analyse_input
-from momlint.lint.results import FileResult, refutes
+from momlint.prove.interface import FleetServices
 from momlint.source.gaps import Effect, has_effect
 
 if TYPE_CHECKING:

@@ -14,6 +14,8 @@ from typing import TYPE_CHECKING
 from momlint.base.drives import relative_path
 from momlint.base.faults import FaultTrait, fault_of
 from momlint.base.read_cache import real_path
+from momlint.checking.results import FileResult, FormerNames
+from momlint.checking.suppressions import apply_ignores
 from momlint.deployments.incomplete import withdraw_missing_paths
 from momlint.findings import (
     Finding,
@@ -21,15 +23,13 @@ from momlint.findings import (
     Related,
     Span,
 )
-from momlint.lint.results import FileResult, FormerNames
-from momlint.lint.selection import apply_ignores
 from momlint.model.opened import real_location
 from momlint.model.units import Deployment
 from momlint.readers.formats.terraform import MODULE_SUFFIXES, VARIABLE_SUFFIXES, is_plan
 
 if TYPE_CHECKING:
-    from momlint.analysers.interface import FleetServices
-    from momlint.lint.options import Options
+    from momlint.checking.options import Options
+    from momlint.prove.interface import FleetServices
     from momlint.readers.inputs.opened import OpenedDeployment
 
 _TERRAFORM = (*MODULE_SUFFIXES, *VARIABLE_SUFFIXES, ".tf.json", ".tofu.json", ".tftpl", ".tpl", ".hcl")

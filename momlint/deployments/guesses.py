@@ -6,24 +6,23 @@ from collections.abc import Hashable, Iterator
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from momlint.analysers.interface import FleetServices
 from momlint.base.phrasing import phrase
 from momlint.base.read_cache import ReadCache, once_per_run
+from momlint.checking.adjusting import analyse_input
+from momlint.checking.reading import open_unit, units_of
+from momlint.checking.results import FileResult, add_problem
 from momlint.findings import Finding, Severity
 from momlint.findings.baseline import NEVER
-from momlint.lint.passes import analyse_input
-from momlint.lint.results import FileResult, add_problem
 from momlint.model.opened import real_location
 from momlint.model.units import Deployment
+from momlint.prove.interface import FleetServices
 from momlint.readers.checks.certainty import unless
 from momlint.readers.formats.guesses import Guess, GuessKind
 from momlint.source.gaps import gap
 from momlint.source.workspace import ReadTimeout
-from momlint.units.listing import units_of
-from momlint.units.opening import open_unit
 
 if TYPE_CHECKING:
-    from momlint.lint.options import Options
+    from momlint.checking.options import Options
     from momlint.model.opened import Opened
     from momlint.readers.inputs.opened import OpenedDeployment
 

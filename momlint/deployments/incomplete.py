@@ -10,9 +10,11 @@ from collections.abc import Callable, Iterable
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from momlint.analysers.catalogue import selector_of
-from momlint.analysers.interface import FleetServices
 from momlint.base.phrasing import phrase
+from momlint.checking.adjusting import analyse_input
+from momlint.checking.options import Options
+from momlint.checking.results import FileResult, add_problem, refutes
+from momlint.checking.suppressions import FindingFilter
 from momlint.findings import (
     OWN_FAULT,
     Finding,
@@ -21,13 +23,11 @@ from momlint.findings import (
     Span,
 )
 from momlint.findings.baseline import NEVER
+from momlint.findings.catalogue import selector_of
 from momlint.findings.meaning import Hypothesis, LinkEffect, Meaning
 from momlint.findings.verdict import EngineUse, Property, add_engine_use
-from momlint.lint.options import Options
-from momlint.lint.passes import analyse_input
-from momlint.lint.results import FileResult, add_problem, refutes
-from momlint.lint.selection import FindingFilter
 from momlint.model.opened import located_gaps, raw_gaps, real_location
+from momlint.prove.interface import FleetServices
 from momlint.source.gaps import Aspect, Effect, has_aspect, has_effect, is_bounded, may_hide_route
 
 if TYPE_CHECKING:

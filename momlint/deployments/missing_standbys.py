@@ -7,17 +7,17 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from momlint.base.phrasing import phrases_in, reason_of
+from momlint.checking.results import at_cause
 from momlint.findings import Finding
-from momlint.lint.moving import at_cause
 from momlint.model.topology.takeover import Role, targets_of
 
 if TYPE_CHECKING:
-    from momlint.analysers.interface import FleetServices
-    from momlint.lint.options import Options
-    from momlint.lint.results import FileResult
+    from momlint.checking.options import Options
+    from momlint.checking.results import FileResult
     from momlint.model.network.network import Link, Network
     from momlint.model.opened import Opened
     from momlint.model.topology.resolved import Topology
+    from momlint.prove.interface import FleetServices
 
 
 def lead_to_missing_standbys(

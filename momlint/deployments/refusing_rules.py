@@ -12,19 +12,18 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from momlint.base.phrasing import fields_of, phrase
-from momlint.lint.corrections import Corrector
-from momlint.lint.moving import at_cause
-from momlint.lint.near_misses import NearMiss, Replacement
-from momlint.lint.trials.comparison import UNDELIVERED
+from momlint.checking.advice.corrections import Corrector, NearMiss, Replacement
+from momlint.checking.advice.trials import UNDELIVERED
+from momlint.checking.results import at_cause
 from momlint.model.opened import real_location
 
 if TYPE_CHECKING:
-    from momlint.analysers.interface import FleetServices
+    from momlint.checking.options import Options
+    from momlint.checking.results import FileResult
     from momlint.findings import Finding
-    from momlint.lint.options import Options
-    from momlint.lint.results import FileResult
     from momlint.model.network.rights import RefusingRule
     from momlint.model.opened import Opened
+    from momlint.prove.interface import FleetServices
 
 
 def lead_to_refusing_rules(result: FileResult, opened: Opened, options: Options, services: FleetServices) -> FileResult:

@@ -14,21 +14,21 @@ from typing import TYPE_CHECKING, Final
 
 from momlint.base.faults import FaultTrait, traits_in, wrong_value_in
 from momlint.base.phrasing import phrases_in, reason_of
+from momlint.checking.results import at_cause
 from momlint.findings import Problem
 from momlint.findings.verdict import Condition, Standing
-from momlint.lint.moving import at_cause
 from momlint.model.facts.clients import ClientCondition
 from momlint.model.network.addresses import Address
 from momlint.model.opened import real_location
 from momlint.readers.inputs.opened import OpenedDeployment
 
 if TYPE_CHECKING:
-    from momlint.analysers.interface import FleetServices
-    from momlint.lint.options import Options
-    from momlint.lint.results import FileResult
+    from momlint.checking.options import Options
+    from momlint.checking.results import FileResult
     from momlint.model.facts.stores import Location
     from momlint.model.network.network import Network
     from momlint.model.opened import Opened
+    from momlint.prove.interface import FleetServices
 
 _OF_CONNECTIONS: Final = (Condition.CONNECT, Condition.LOGIN)
 

@@ -27,15 +27,15 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import cache, cached_property
 from typing import TYPE_CHECKING, Final, TypeAlias
 
-from momlint.analysers.bridged.model.form import net_of
-from momlint.analysers.bridged.model.possible_paths import PossiblePaths
 from momlint.findings import OWN_FAULT, Finding, Problem, Span
 from momlint.findings.meaning import FindingRole, Hypothesis
+from momlint.model.bridged.form import net_of
+from momlint.model.bridged.picks import PossiblePaths
 from momlint.model.opened import raw_gaps
 from momlint.source.gaps import Effect, Gap, has_effect, is_bounded
 
 if TYPE_CHECKING:
-    from momlint.lint.results import FileResult
+    from momlint.checking.results import FileResult
     from momlint.model.network.broker import Broker
     from momlint.model.network.network import Link, Network
     from momlint.model.topology.resolved import Topology

@@ -1,7 +1,7 @@
 """Finds the cause of each finding in a deployment, and moves the finding to the variable that holds a wrong value.
 
 One line can configure many hosts: a template, a file that several services mount, or a resource with `for_each`. Each
-finding at such a line gets a `SharedCause`. `momlint.lint.repeats` merges equal causes after suppressions and the
+finding at such a line gets a `SharedCause`. `momlint.checking.one_cause` merges equal causes after suppressions and the
 baseline, which therefore still see every finding at its original place.
 """
 
@@ -18,18 +18,18 @@ from momlint.base.credentials import FileCredentials, SourceLines, credentials_o
 from momlint.base.faults import wrong_value_in
 from momlint.base.phrasing import fields_of, phrases_in, reason_of
 from momlint.base.spelling import WORD
+from momlint.checking.results import moved
 from momlint.findings import Finding, Position, Related, Span
 from momlint.findings.masking import mask_lines
 from momlint.findings.meaning import FindingRole
-from momlint.lint.moving import moved
 from momlint.model.opened import real_files, real_location
 from momlint.readers.formats.terraform import MODULE_SUFFIXES
 
 if TYPE_CHECKING:
-    from momlint.analysers.interface import FleetServices
-    from momlint.lint.options import Options
-    from momlint.lint.results import FileResult
+    from momlint.checking.options import Options
+    from momlint.checking.results import FileResult
     from momlint.model.opened import Opened
+    from momlint.prove.interface import FleetServices
     from momlint.source.origin import EmbeddedPiece, Sourced
 
 _DIFFERS_FROM_DESIGN: Final = "MOM855"

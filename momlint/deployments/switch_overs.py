@@ -7,19 +7,19 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from momlint.analysers.interface import FleetServices
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import phrase
+from momlint.checking.adjusting import analyse_input
+from momlint.checking.options import Options
+from momlint.checking.reading import units_of
+from momlint.checking.results import FileResult, add_problem
 from momlint.deployments.finishing import finish_deployment
 from momlint.deployments.incomplete import account_for_gaps
 from momlint.findings import Finding, Problem, Severity
-from momlint.lint.options import Options
-from momlint.lint.passes import analyse_input
-from momlint.lint.results import FileResult, add_problem
 from momlint.model.units import Deployment
+from momlint.prove.interface import FleetServices
 from momlint.readers.interface import open_deployment
 from momlint.source.gaps import gap
-from momlint.units.listing import units_of
 
 if TYPE_CHECKING:
     from momlint.readers.formats.runbooks import SwitchOver

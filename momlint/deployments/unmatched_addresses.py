@@ -15,21 +15,21 @@ from dataclasses import replace
 from itertools import islice
 from typing import TYPE_CHECKING, Final
 
-from momlint.analysers.interface import FleetServices
 from momlint.base.phrasing import listed, phrase
+from momlint.checking.adjusting import analyse_input
+from momlint.checking.results import FileResult, add_problem
 from momlint.deployments.address_candidates import AddressGuess, guesses_of
 from momlint.findings import Finding, Problem, Severity
 from momlint.findings.meaning import FindingRole
 from momlint.findings.verdict import Property
-from momlint.lint.passes import analyse_input
-from momlint.lint.results import FileResult, add_problem
 from momlint.model.network.linking import AssumedPeers
 from momlint.model.opened import located_gaps
+from momlint.prove.interface import FleetServices
 from momlint.readers.checks.address_problems import external_entry, hosts_advice
 from momlint.source.gaps import Effect, gap
 
 if TYPE_CHECKING:
-    from momlint.lint.options import Options
+    from momlint.checking.options import Options
     from momlint.readers.inputs.opened import OpenedDeployment
 
 #: The limit of trials with one guess, times the number of brokers. Even the largest deployment gets the minimum.

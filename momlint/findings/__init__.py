@@ -1,6 +1,6 @@
 """Defines findings, their source locations and the report of a run.
 
-A check builds a `Draft`, which refers to a document by key paths (`Place`). `momlint.lint` converts each draft to a
+A check builds a `Draft`, which refers to a document by key paths (`Place`). `momlint.checking` converts each draft to a
 `Finding`, which has a file, lines and columns. Every layer may import this module.
 """
 
@@ -117,7 +117,7 @@ class RelatedDraft:
 
 
 #: The kind and identity of an object that a finding refers to, such as ``("row", 12)`` or ``("hop", 1, 2)``. Only
-#: `momlint.lint.precedence` uses it.
+#: `momlint.checking.suppressions` uses it.
 Subject: TypeAlias = tuple[str | int, ...]
 #: An undelivered route: the publisher's name or an empty string, the subscriber's name, and where it is required.
 RouteKey: TypeAlias = tuple[str, str, Place]
@@ -137,7 +137,7 @@ class Draft:
     `warned` to a warning. `anchor`, `repair`, `examples`, `undelivered`, `wrong_value` and `faults` are as in
     `Finding`. Build `message` with `momlint.base.phrasing.phrase`.
 
-    The other fields are for `momlint.lint.precedence`. `about` lists the affected objects, each with all its aliases.
+    The other fields are for `momlint.checking.suppressions`. `about` lists the affected objects, each with all its aliases.
     `rank` decides between two drafts whose rules supersede each other. `without` returns the draft without the objects
     that another finding reports, or None if none remain.
     """
@@ -459,7 +459,7 @@ class Proof:
     scenarios: int = 0
     #: The required routes that need not deliver in a failure scenario, once for each scenario.
     exempt_routes: int = 0
-    #: Names those routes, up to `momlint.analysers.ledger.MAX_EXEMPTIONS` for each topology.
+    #: Names those routes, up to `momlint.prove.conclusions.MAX_EXEMPTIONS` for each topology.
     exemptions: tuple[ExemptRoute, ...] = ()
     #: The brokers of ``failures.unprotected``.
     unprotected: tuple[str, ...] = ()
@@ -548,7 +548,7 @@ class Proof:
     #: The settings that the claims need, and that the input does not settle.
     settings: frozenset[Setting] = frozenset()
     acknowledgements: frozenset[Acknowledgement] = frozenset()
-    #: The number of topologies that have a requirement; see `momlint.lint.enforcement.has_requirements`.
+    #: The number of topologies that have a requirement; see `momlint.checking.verdict.has_requirements`.
     with_requirements: int = 0
 
     @property

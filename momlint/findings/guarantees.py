@@ -1,6 +1,6 @@
 """Defines what a proved topology guarantees for each written entry of ``topics``, and in which failures.
 
-`momlint.analysers.guarantees` makes these records, and `momlint.report.entries` words them. Their sets of brokers are
+`momlint.rules.guarantees` makes these records, and `momlint.report.entries` words them. Their sets of brokers are
 phrases already, such as "2,100 brokers (`shop-*`)", so that a record stays small.
 """
 

@@ -1,4 +1,4 @@
-"""Defines the verdict of a run as a record. `momlint.lint.verdict` decides it, and the reports only word it."""
+"""Defines the verdict of a run as a record. `momlint.checking.verdict` decides it, and the reports only word it."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """Defines `Opened`, the result of reading a topology file or a deployment, and locates its gaps.
 
-`momlint.units.opening` creates it, and every command works from it. An *embedded text* is a configuration inside
+`momlint.checking.reading` creates it, and every command works from it. An *embedded text* is a configuration inside
 another file, such as a value of a ConfigMap.
 """
 

@@ -1,22 +1,32 @@
-"""Runs one check: validates the arguments, finds the inputs, and passes their units to `momlint.lint`."""
+"""Opens the deployments and topologies of a run without checking them.
+
+Runs one check: validates the arguments, finds the inputs, and passes their units to `momlint.checking`.
+"""
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeAlias
 
+from momlint.base.access import reason
 from momlint.base.errors import UsageError
+from momlint.base.phrasing import phrase
 from momlint.base.spreading import workers_allowed
 from momlint.base.tracing import STORE
+from momlint.checking.reading import open_unit
 from momlint.findings import OWN_FAULT
 from momlint.findings.baseline import NEVER, Baseline, of_findings
 from momlint.findings.verdict import Status
+from momlint.model.opened import Opened, without_included
+from momlint.model.units import file_count, first_file
 from momlint.readers.inputs.discovery import discover
-from momlint.run.arguments import Arguments
+from momlint.readers.inputs.discovery.discover import STDIN
 from momlint.run.inputs import Inputs
 from momlint.run.options import (
+    Arguments,
     build_options,
     comparison_arguments_of,
     config_of,
@@ -24,19 +34,52 @@ from momlint.run.options import (
     runner_options_of,
     tables_of,
 )
+from momlint.source.workspace import ReadTimeout
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
 
     from pyspark.sql import DataFrame, SparkSession
 
+    from momlint.checking import FileResult, Options, Unit
+    from momlint.checking.pipeline import Finish
     from momlint.comparison.comparing import BaseComparison
     from momlint.findings import Finding, Report
-    from momlint.lint import FileResult, Options, Unit
-    from momlint.lint.units import Finish
-    from momlint.run.cache.results import RunCache
-    from momlint.run.cache.units import UnitCache
-    from momlint.run.config import Config
+    from momlint.run.cache.results import RunCache, UnitCache
+    from momlint.run.settings import Config
+
+
+#: Opens a topology file. The second argument opens all of it, within the time limit.
+Opener: TypeAlias = Callable[[str, Callable[[], Opened]], Opened]
+
+
+def open_units(
+    run: Run, read_stdin: Callable[[], bytes], *, remainders: bool = False, opener: Opener | None = None
+) -> list[Opened]:
+    """Open each deployment or topology that is not included in another one.
+
+    Add those that cannot be read to `Inputs.failures`. See `momlint.readers.inputs.census` for `remainders`.
+    """
+    with run.inputs.reading():
+        return without_included(_open_each(run, read_stdin, opener, remainders=remainders))
+
+
+def _open_each(run: Run, read_stdin: Callable[[], bytes], opener: Opener | None, *, remainders: bool) -> list[Opened]:
+    read_stdin = run.inputs.take_piped_packaging(read_stdin)
+    options, opened = run.options, []
+    for unit in run.inputs.units(supplements=remainders):
+        if not isinstance(unit, str) and unit.is_supplement:
+            continue
+        workspace = options.workspace({options.stdin_name: read_stdin()} if unit == STDIN else None)
+        try:
+            read = partial(open_unit, options.stdin_name if unit == STDIN else unit, workspace)
+            in_time = partial(workspace.in_time, read, file_count(unit))
+            opened.append(opener(unit, in_time) if opener and isinstance(unit, str) and unit != STDIN else in_time())
+        except OSError as error:
+            run.inputs.failures.append(phrase("input-failed", file=first_file(unit), why=reason(error)))
+        except ReadTimeout as error:
+            run.inputs.failures.append(f"{first_file(unit)}: {error}")
+    return opened
 
 
 def _discard(_: str) -> None:
@@ -60,7 +103,7 @@ class Run:
         owns: Callable[[str], bool] = lambda _: True,
         tables: Mapping[str, DataFrame | str] | None = None,
     ) -> None:
-        from momlint.analysers.catalogue import rule_names
+        from momlint.findings.catalogue import rule_names
 
         self._tables = tables or tables_of(arguments.table)
         if self._tables:
@@ -95,7 +138,7 @@ class Run:
         baseline: Baseline | None = None,
     ) -> Report:
         """Check the inputs, in this process or with the requested workers. `baseline` replaces that of the options."""
-        from momlint.lint import lint_units
+        from momlint.checking import lint_units
 
         inputs = self.inputs
         read_stdin = read_stdin and inputs.take_piped_packaging(read_stdin)
@@ -131,8 +174,8 @@ class Run:
         baseline: Baseline | None,
     ) -> Iterator[tuple[Options, Finish]]:
         """Yield the options of one check, and the function that builds its report. ``--base`` affects both."""
-        from momlint.lint import merge
-        from momlint.run.unchecked_inputs import closed_link_results, uncompared_results
+        from momlint.checking import merge
+        from momlint.run.inputs import closed_link_results, uncompared_results
 
         inputs, base = self.inputs, self._base
         options = replace(inputs.options, finds_root_causes=finds_root_causes, compares_written_folders=True)
@@ -173,7 +216,7 @@ class Run:
         """Return the stored results of the units. The stored output of the whole run already covers a single one."""
         if self._cache is None or len(units) < (2 if self._base is None else 1):
             return None
-        from momlint.run.cache.units import UnitCache
+        from momlint.run.cache.results import UnitCache
 
         return UnitCache(self._cache.table(options.workspace()), options)
 

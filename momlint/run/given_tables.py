@@ -16,7 +16,7 @@ from momlint.source.workspace import attempt
 if TYPE_CHECKING:
     from pyspark.sql import DataFrame
 
-    from momlint.lint import Options
+    from momlint.checking import Options
     from momlint.run.workers.spark import OnSpark
     from momlint.source.given_tables import GivenTable
 

@@ -23,7 +23,7 @@ from momlint.model.units import Unit
 from momlint.source.workspace import attempt
 
 if TYPE_CHECKING:
-    from momlint.lint import FileResult, Options
+    from momlint.checking import FileResult, Options
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.resolved import Topic, Topology
 
@@ -70,8 +70,8 @@ def with_missing_entries(
     results: Iterable[FileResult], missing: Sequence[MissingEntry], options: Options
 ) -> list[FileResult]:
     """Return the results with a finding for each fault. It refutes the sender's entry, if the run checks that."""
-    from momlint.lint.results import FileResult, add_problem
-    from momlint.lint.selection import collect_suppressions
+    from momlint.checking.results import FileResult, add_problem
+    from momlint.checking.suppressions import collect_suppressions
 
     results = [*results]
     for problem, topic, sender, receiver in missing:

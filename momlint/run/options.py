@@ -1,38 +1,49 @@
-"""Validates the arguments and merges them with the configuration file."""
+"""Validates the arguments and merges them with the configuration file.
+
+Defines the unvalidated arguments of a run.
+
+Defines the options that control reading, such as ``--root``, ``--var`` and ``--render``.
+"""
 
 from __future__ import annotations
 
 import os
 from collections.abc import Sequence
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
-from momlint.base.access import Access, read_regular, reason, within_work_tree, work_tree_of
+from momlint.base.access import (
+    MAX_MEGABYTES,
+    MEGABYTE,
+    Access,
+    configured_folder,
+    read_regular,
+    reason,
+    within_work_tree,
+    work_tree_of,
+)
 from momlint.base.drives import relative_path
 from momlint.base.errors import UsageError
 from momlint.base.jobs import parse_jobs
 from momlint.base.variable_scopes import MARK
 from momlint.readers.inputs.discovery import discover
-from momlint.run import config
-from momlint.run.arguments import Arguments, paths_of
-from momlint.run.reading import ReadingOptions
+from momlint.run import settings as config
 from momlint.source.workspace import RENDER_SECONDS, RenderSettings, Workspace
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from momlint.analysers.catalogue import RuleName
-    from momlint.analysers.custom_rules.form import CustomRule
+    from momlint.checking import Options
+    from momlint.checking.base_revision import ComparisonArguments, GateSettings, ReadingSettings
     from momlint.findings.baseline import Baseline
-    from momlint.lint import Options
-    from momlint.revisions.arguments import ComparisonArguments, GateSettings, ReadingSettings
-    from momlint.run.config import Config, EngineName
+    from momlint.findings.catalogue import RuleName
+    from momlint.model.custom_rules.form import CustomRule
+    from momlint.run.settings import Config, EngineName
     from momlint.run.workers.choose import RunnerOptions
 
 
 #: The smallest memory limit, in MiB, that fits momlint's own imports.
 LEAST_MEMORY = 512
-
 
 #: The allowed range of each ``--bound`` value. Larger searches take too long.
 _BOUNDS = {
@@ -44,10 +55,13 @@ _BOUNDS = {
     "losses": (0, 4),
 }
 
+#: The upper limit of ``--max-file-mb``. A larger file would not fit in memory once parsed.
+LARGEST_FILE = 100_000
+
 
 def options_of(arguments: Arguments) -> Options:
     """Return the check options from `arguments` and the configuration file. Raise `UsageError` if either is invalid."""
-    from momlint.analysers.catalogue import rule_names
+    from momlint.findings.catalogue import rule_names
 
     return build_options(arguments, config_of(arguments), rule_names())
 
@@ -82,7 +96,7 @@ def _configured_root(arguments: Arguments, settings: Config) -> str | None:
 
 def build_options(arguments: Arguments, settings: Config, rules: Sequence[RuleName]) -> Options:
     """Validate and merge the arguments and the configuration. The arguments take precedence."""
-    from momlint.lint import Options
+    from momlint.checking import Options
 
     if arguments.timeout is not None and not 0 < arguments.timeout < float("inf"):
         raise UsageError(f"--timeout must be a number of seconds above 0, not {arguments.timeout}")
@@ -153,7 +167,7 @@ def _named_beside_folders(arguments: Arguments) -> tuple[str, ...]:
 
 def comparison_arguments_of(arguments: Arguments) -> ComparisonArguments:
     """Return the arguments that a comparison with another revision uses."""
-    from momlint.revisions.arguments import ComparisonArguments
+    from momlint.checking.base_revision import ComparisonArguments
 
     return ComparisonArguments(
         paths=paths_of(arguments),
@@ -172,7 +186,7 @@ def comparison_arguments_of(arguments: Arguments) -> ComparisonArguments:
 
 
 def _reading_settings(arguments: Arguments, paths: Sequence[str], path_of: Callable[[str], str]) -> ReadingSettings:
-    from momlint.revisions.arguments import ReadingSettings
+    from momlint.checking.base_revision import ReadingSettings
 
     settings = config_of(arguments._replace(paths=paths, config=arguments.config and path_of(arguments.config)))
     variables = variables_of(settings, [*map(path_of, arguments.var_file)], arguments.var)
@@ -180,9 +194,9 @@ def _reading_settings(arguments: Arguments, paths: Sequence[str], path_of: Calla
 
 
 def _gate_settings(arguments: Arguments, paths: Sequence[str], path_of: Callable[[str], str]) -> GateSettings:
-    from momlint.analysers.catalogue import rule_names
+    from momlint.checking.base_revision import GateSettings
     from momlint.findings import Severity
-    from momlint.revisions.arguments import GateSettings
+    from momlint.findings.catalogue import rule_names
 
     settings = config_of(arguments._replace(paths=paths, config=arguments.config and path_of(arguments.config)))
     own = Arguments(paths, select=arguments.select, ignore=arguments.ignore, render=False)
@@ -273,7 +287,7 @@ def policies_of(settings: Config) -> tuple[CustomRule, ...]:
     """Load the custom rules that the configuration names. Raise `UsageError` if one is invalid."""
     if not settings.rules:
         return ()
-    from momlint.analysers.custom_rules.read import read_policies
+    from momlint.model.custom_rules.read import read_policies
 
     return read_policies(settings.rules, settings.base, settings.file or "configuration")
 
@@ -314,7 +328,7 @@ def _bound(text: str | None) -> tuple[tuple[str, int], ...]:
 
 
 def _stdin_name(arguments: Arguments) -> str:
-    from momlint.lint import STDIN
+    from momlint.checking import STDIN
 
     name = arguments.stdin_filename
     return STDIN if name is None else name.replace(os.sep, "/")
@@ -343,7 +357,7 @@ def _nusmv(engine: EngineName, named: str | None) -> str | None:
         if named is not None:
             raise UsageError(f"--nusmv names a program that --engine {engine} does not use; use --engine nusmv")
         return None
-    from momlint.analysers.solving.nusmv import find_nusmv
+    from momlint.solvers.nusmv import find_nusmv
 
     return find_nusmv(named)
 
@@ -354,7 +368,7 @@ def _solver(engine: EngineName, named: str | None, settings: Config) -> str:
         raise UsageError("--solver names a solver that --engine graph does not use; use --engine smt or auto")
     name = named or settings.solver or "z3"
     if name != "z3" and engine != "graph":
-        from momlint.analysers.solving.choose import require_installed
+        from momlint.solvers.choose import require_installed
 
         where = "--solver" if named is not None else f"{settings.file}: solver"
         require_installed(name, where)
@@ -430,3 +444,104 @@ def _variable_key(written: str, base: str, where: str) -> str:
     if os.path.isdir(path) and not discover.discover([path]).files:
         raise UsageError(f"{where}: `{name}` is set for `{scope}`, but that folder has no input")
     return f"{name}{MARK}{path}"
+
+
+class Arguments(NamedTuple):
+    """The arguments of ``check``. `None` means that an option was not given."""
+
+    paths: Sequence[str]
+    engine: str | None = None
+    nusmv: str | None = None
+    solver: str | None = None
+    select: Sequence[str] = ()
+    ignore: Sequence[str] = ()
+    exclude: Sequence[str] = ()
+    format: str | None = None
+    output: str | None = None
+    fail_on: str | None = None
+    timeout: float | None = None
+    bound: str | None = None
+    protocol: bool = False
+    spark: str | None = None
+    spark_conf: Sequence[str] = ()
+    table: Sequence[str] = ()
+    runner: str | None = None
+    shard_seconds: float | None = None
+    shard_memory: int | None = None
+    jobs: str | None = None
+    config: str | None = None
+    explain_transients: bool = False
+    report: Sequence[str] = ()
+    coverage: bool = False
+    certificate: str | None = None
+    quiet: bool = False
+    root: str | None = None
+    max_file_mb: int | None = None
+    force_exclude: bool = False
+    inputs_only: bool = False
+    notes: str | None = None
+    baseline: str | None = None
+    stdin_filename: str | None = None
+    statistics: bool = False
+    watch: bool = False
+    also: Sequence[str] = ()
+    strict: bool = False
+    var: Sequence[str] = ()
+    var_file: Sequence[str] = ()
+    render: bool | None = None
+    values: Sequence[str] = ()
+    changed: bool = False
+    no_respect_gitignore: bool = False
+    allow_empty: bool = False
+    fix: bool = False
+    diff: bool = False
+    cache_dir: str | None = None
+    no_cache: bool = False
+    deletions: bool = False
+    base: str | None = None
+    verbose: bool = False
+    force: bool = False
+
+
+def paths_of(arguments: Arguments) -> list[str]:
+    """Return the paths to check, with defaults applied. Raise `UsageError` for an invalid ``--stdin-filename``."""
+    name = arguments.stdin_filename
+    if name is None:
+        return list(arguments.paths) or ["."]
+    paths = list(arguments.paths) or [discover.STDIN]
+    if discover.STDIN not in paths:
+        raise UsageError(f"--stdin-filename names standard input, which is not checked; add {discover.STDIN}")
+    if not os.path.basename(name) or os.path.isdir(name):
+        raise UsageError(f"--stdin-filename must be the name of a file, not {name!r}")
+    return paths
+
+
+class ReadingOptions(NamedTuple):
+    """The reading options as given on the command line. The methods raise `UsageError` for invalid values."""
+
+    root: str | None = None
+    max_file_mb: int | None = None
+    var: Sequence[str] = ()
+    var_file: Sequence[str] = ()
+    render: bool | None = None
+    values: Sequence[str] = ()
+
+    @property
+    def max_bytes(self) -> int:
+        """Return the size limit of one file, in bytes."""
+        if self.max_file_mb is not None and not 1 <= self.max_file_mb <= LARGEST_FILE:
+            raise UsageError(f"--max-file-mb must be from 1 to {LARGEST_FILE:,}, not {self.max_file_mb}")
+        return (self.max_file_mb or MAX_MEGABYTES) * MEGABYTE
+
+    def root_or(self, otherwise: str | None) -> str | None:
+        """Return the ``--root`` folder, or `otherwise` if the option was not given."""
+        if self.root is None:
+            return otherwise
+        if not os.path.isdir(self.root):
+            raise UsageError(f"--root: there is no folder {self.root}")
+        return self.root
+
+    def access(self, file: str) -> Access:
+        """Return the read access of a topology file: ``--root``, its configuration's folder, or else its own folder."""
+        folder = configured_folder(file)
+        return Access.of(file, self.root_or(folder and within_work_tree(folder, file)), self.max_bytes)

@@ -17,9 +17,9 @@ if TYPE_CHECKING:
 
     from pyspark.sql import DataFrame
 
+    from momlint.checking import Options, Unit
+    from momlint.checking.pipeline import Finish
     from momlint.findings import Report
-    from momlint.lint import Options, Unit
-    from momlint.lint.units import Finish
     from momlint.run.inputs import Inputs
     from momlint.run.workers.choose import RunnerChoice, RunnerOptions
     from momlint.run.workers.work import Runner

@@ -4,8 +4,8 @@ title: A topic's worst-case latency exceeds its budget
 severity: error
 since: "0.1.0"
 reported_by:
-  - analysers/routed/checks/find_latency_budget_exceeded.py
-  - analysers/bridged/deliveries/requirement_findings.py
+  - rules/bridged/deliveries/requirements.py
+  - rules/routed/budgets.py
 traits:
   runs_per_service_level: true
   names_all_violating_topics: true

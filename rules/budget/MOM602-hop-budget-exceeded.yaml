@@ -4,9 +4,9 @@ title: A message takes more hops than its topic allows
 severity: error
 since: "0.1.0"
 reported_by:
-  - analysers/routed/checks/find_hop_budget_exceeded.py
-  - analysers/bridged/deliveries/requirement_findings.py
-  - analysers/content_routes.py
+  - rules/bridged/deliveries/requirements.py
+  - rules/content.py
+  - rules/routed/budgets.py
 traits:
   runs_per_service_level: true
   names_all_violating_topics: true

@@ -4,9 +4,9 @@ title: A route with a latency limit may take a link without a latency
 severity: warning
 since: "0.4.0"
 reported_by:
-  - analysers/routed/checks/find_budget_without_latencies.py
-  - analysers/bridged/deliveries/latency_summary.py
-  - analysers/unmeasured_budgets.py
+  - rules/bridged/deliveries/requirements.py
+  - rules/failures.py
+  - rules/routed/marked_hops.py
 traits:
   budget_measures: [latency]
 verdict:

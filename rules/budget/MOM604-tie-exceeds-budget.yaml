@@ -8,7 +8,7 @@ yields_to:
   MOM601: [budget]
   MOM602: [budget]
 reported_by:
-  - analysers/routed/checks/find_tie_exceeds_budget.py
+  - rules/routed/budgets.py
 traits:
   runs_per_service_level: true
   budget_measures: [latency, hops]

@@ -5,8 +5,8 @@ severity: note
 since: "0.3.0"
 file: topics.tf
 reported_by:
+  - comparison/comparing.py
   - comparison/proofs/check.py
-  - comparison/uncompared.py
   - deployments/changes/effects/findings.py
   - deployments/changes/regressions/lost_connections.py
 verdict:

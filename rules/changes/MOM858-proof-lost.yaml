@@ -5,7 +5,7 @@ severity: error
 since: "0.8.0"
 reported_by:
   - comparison/proofs/check.py
-  - comparison/proofs/route_findings.py
+  - comparison/proofs/routes.py
   - comparison/proofs/suppressions.py
 verdict:
   fault: lost proof

@@ -4,7 +4,7 @@ title: The sites do not form a tree
 severity: error
 since: "0.1.0"
 reported_by:
-  - analysers/sites/checks/find_sites_not_a_tree.py
+  - rules/protocols/sites/rules.py
 verdict:
   fault: ordering or failover error
   refutes: [ordering]

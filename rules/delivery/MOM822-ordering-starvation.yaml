@@ -4,7 +4,7 @@ title: A subscriber waits forever for a filtered-out event
 severity: error
 since: "0.1.0"
 reported_by:
-  - analysers/sites/checks/find_ordering_starvation.py
+  - rules/protocols/sites/rules.py
 verdict:
   fault: ordering or failover error
   refutes: [ordering]

@@ -4,7 +4,7 @@ title: A publisher cannot reach the sequencer
 severity: error
 since: "0.1.0"
 reported_by:
-  - analysers/sites/checks/find_sequencer_out_of_reach.py
+  - rules/protocols/sites/rules.py
 verdict:
   fault: ordering or failover error
   refutes: [ordering]

@@ -4,7 +4,7 @@ title: The sequencer is unnecessarily far from a publisher
 severity: note
 since: "0.1.0"
 reported_by:
-  - analysers/sites/checks/find_unfair_sequencer.py
+  - rules/protocols/sites/rules.py
 verdict:
   fault: ordering or failover error
   unaffected: The events still arrive in order.

@@ -4,7 +4,7 @@ title: A site can lose all its brokers
 severity: error
 since: "0.1.0"
 reported_by:
-  - analysers/sites/checks/find_too_few_replicas.py
+  - rules/protocols/sites/rules.py
 verdict:
   fault: ordering or failover error
   refutes: [fault-tolerance]

@@ -4,7 +4,7 @@ title: A standby takes over without the state it needs
 severity: error
 since: "0.1.0"
 reported_by:
-  - analysers/sites/checks/find_state_lost_in_failover.py
+  - rules/protocols/sites/rules.py
 traits:
   failover_fault: number
   failover_safeguards: [counters, subscriptions]

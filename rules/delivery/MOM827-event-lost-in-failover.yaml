@@ -4,7 +4,7 @@ title: A failover loses an event
 severity: error
 since: "0.1.0"
 reported_by:
-  - analysers/sites/checks/find_event_lost_in_failover.py
+  - rules/protocols/sites/rules.py
 traits:
   failover_fault: lost
   failover_safeguards: [acknowledge, retransmit]

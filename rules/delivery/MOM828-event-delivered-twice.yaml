@@ -4,7 +4,7 @@ title: A subscriber receives an event twice
 severity: error
 since: "0.1.0"
 reported_by:
-  - analysers/sites/checks/find_event_delivered_twice.py
+  - rules/protocols/sites/rules.py
 traits:
   failover_fault: twice
 verdict:

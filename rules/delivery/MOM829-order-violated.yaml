@@ -4,7 +4,7 @@ title: A failover breaks the required event order
 severity: error
 since: "0.1.0"
 reported_by:
-  - analysers/sites/checks/find_order_violated.py
+  - rules/protocols/sites/rules.py
 traits:
   failover_fault: order
 verdict:

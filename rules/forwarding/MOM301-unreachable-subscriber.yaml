@@ -6,7 +6,7 @@ since: "0.1.0"
 yields_to:
   MOM304: [hop]
 reported_by:
-  - analysers/routed/checks/find_unreachable_subscriber.py
+  - rules/routed/deliveries.py
 traits:
   names_all_violating_topics: true
   symptoms: [loss]

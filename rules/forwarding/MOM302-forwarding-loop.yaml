@@ -8,7 +8,7 @@ yields_to:
   MOM403: [row]
   MOM404: [row]
 reported_by:
-  - analysers/routed/checks/find_forwarding_loop.py
+  - rules/routed/deliveries.py
 traits:
   has_route_fix: true
 verdict:

@@ -11,7 +11,7 @@ yields_to:
   MOM405: [colour, entry]
   MOM411: [planned-tables]
 reported_by:
-  - analysers/routed/checks/find_black_hole.py
+  - rules/routed/deliveries.py
 traits:
   runs_per_service_level: true
   has_route_fix: true

@@ -7,7 +7,7 @@ yields_to:
   MOM404: [row]
   MOM411: [planned-tables]
 reported_by:
-  - analysers/routed/checks/find_next_hop_not_neighbour.py
+  - rules/routed/deliveries.py
 traits:
   has_route_fix: true
 verdict:

@@ -14,7 +14,7 @@ yields_to:
   MOM409: [row]
   MOM411: [planned-tables]
 reported_by:
-  - analysers/routed/checks/find_detour.py
+  - rules/routed/routes.py
 traits:
   has_route_fix: true
   reports_detour: true

@@ -14,7 +14,7 @@ yields_to:
   MOM409: [row]
   MOM411: [planned-tables]
 reported_by:
-  - analysers/routed/checks/find_latent_fault.py
+  - rules/routed/routes.py
 traits:
   has_route_fix: true
 verdict:

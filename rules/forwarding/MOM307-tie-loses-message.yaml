@@ -9,7 +9,7 @@ yields_to:
   MOM304: [row]
   MOM502: [fixed-routes]
 reported_by:
-  - analysers/routed/checks/find_tie_loses_message.py
+  - rules/routed/routes.py
 traits:
   runs_per_service_level: true
   finds_loops_across_levels: true

@@ -12,8 +12,8 @@ yields_to:
   MOM601: [budget]
   MOM602: [budget]
 reported_by:
-  - analysers/routed/checks/find_unsafe_uplink.py
-  - analysers/routed/diagnosis/uplinks.py
+  - rules/routed/routes.py
+  - rules/routed/uplinks.py
 traits:
   runs_per_service_level: true
   finds_loops_across_levels: true

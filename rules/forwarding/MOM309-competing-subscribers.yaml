@@ -4,8 +4,8 @@ title: A router gives each message to only one of several subscribers
 severity: error
 since: "0.7.0"
 reported_by:
-  - analysers/routed/checks/find_competing_subscribers.py
-  - analysers/routed/diagnosis/competing.py
+  - rules/routed/competition.py
+  - rules/routed/deliveries.py
 traits:
   names_all_violating_topics: true
 verdict:

@@ -4,13 +4,9 @@ title: A field is missing, unknown or has an invalid value
 severity: error
 since: "0.1.0"
 reported_by:
-  - analysers/clients/read.py
-  - analysers/content.py
-  - analysers/routed/recovery/attach.py
-  - analysers/routed/recovery/parts.py
-  - analysers/simulation/lines.py
-  - analysers/sites/read.py
-  - analysers/temporal/reading.py
+  - model/formulas/reading.py
+  - model/recovery/csv.py
+  - model/recovery/read.py
   - model/topology/alike_includes.py
   - model/topology/includes.py
   - model/topology/invalid_filters.py
@@ -63,6 +59,10 @@ reported_by:
   - model/topology/validation/mistakes.py
   - model/topology/validation/validate.py
   - readers/inputs/topology_files/facts.py
+  - rules/content.py
+  - rules/protocols/clients/read.py
+  - rules/protocols/sites/form.py
+  - tools/simulation/scripts.py
 traits:
   leaves_setting_unread: true
   invalidates_correction: true

@@ -4,12 +4,12 @@ title: A key or a name is declared twice
 severity: error
 since: "0.1.0"
 reported_by:
-  - analysers/interface.py
   - model/topology/resolution/context.py
   - model/topology/short_forms/broker_ranges.py
   - model/topology/short_forms/list_selectors.py
   - model/topology/short_forms/members.py
   - model/topology/short_forms/shapes.py
+  - prove/interface.py
   - source/expanding.py
 traits:
   invalidates_correction: true

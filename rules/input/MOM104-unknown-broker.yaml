@@ -4,7 +4,7 @@ title: A reference to a broker that is not declared
 severity: error
 since: "0.1.0"
 reported_by:
-  - analysers/routed/recovery/parts.py
+  - model/recovery/csv.py
   - model/topology/resolution/unknown.py
   - model/topology/short_forms/expansion.py
   - model/topology/short_forms/fleets.py

@@ -4,8 +4,8 @@ title: A suppression comment is unused or malformed
 severity: warning
 since: "0.1.0"
 reported_by:
+  - checking/suppressions.py
   - deployments/changes/effects/findings.py
-  - lint/selection.py
 traits:
   invalidates_correction: true
   has_editor_fix: true

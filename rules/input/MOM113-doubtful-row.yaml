@@ -4,11 +4,10 @@ title: A row or a label may not mean what momlint reads
 severity: warning
 since: "0.7.0"
 reported_by:
-  - analysers/checks/counted_labels.py
-  - analysers/checks/misspelt_labels.py
   - model/topology/short_forms/row_conditions.py
   - model/topology/short_forms/row_doubts.py
   - model/topology/short_forms/row_misses.py
+  - rules/labels.py
 traits:
   reports_undeclared_name: true
   invalidates_correction: true

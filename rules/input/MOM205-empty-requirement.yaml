@@ -4,11 +4,10 @@ title: A requirement selects nothing to check
 severity: warning
 since: "0.6.0"
 reported_by:
-  - analysers/checks/misspelt_labels.py
-  - analysers/temporal/premises.py
-  - analysers/temporal/unmet_premises.py
   - model/topology/empty_values.py
   - model/topology/short_forms/empty_entries.py
+  - rules/labels.py
+  - rules/specifications.py
 traits:
   must_hold_in_every_slice: true
 verdict:

@@ -4,13 +4,13 @@ title: The product cannot run the topology as written
 severity: error
 since: "0.6.0"
 reported_by:
-  - analysers/bridged/loops/leaf_nodes.py
   - model/topology/resolution/competing_readers.py
   - model/topology/resolution/kinds.py
   - model/topology/resolution/products.py
   - model/topology/resolution/shared_queues.py
   - model/topology/resolution/streams.py
   - readers/products/nats/designs.py
+  - rules/bridged/loops/leaf_nodes.py
 traits:
   prevents_link: true
 verdict:

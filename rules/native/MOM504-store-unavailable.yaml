@@ -4,9 +4,9 @@ title: A required queue, stream or topic stops when brokers of its cluster fail
 severity: error
 since: "0.3.0"
 reported_by:
-  - analysers/bridged/storage/domain_findings.py
-  - analysers/bridged/storage/store_findings.py
-  - analysers/bridged/storage/stream_findings.py
+  - rules/bridged/stores/clusters.py
+  - rules/bridged/stores/domains.py
+  - rules/bridged/stores/streams.py
 traits:
   violates_survives: true
   marks_requirement_lost: true

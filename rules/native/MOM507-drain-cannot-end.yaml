@@ -4,7 +4,7 @@ title: Disruption budgets keep a broker from ever being evicted
 severity: error
 since: "0.3.0"
 reported_by:
-  - analysers/bridged/storage/domain_findings.py
+  - rules/bridged/stores/domains.py
 verdict:
   fault: blocked drain
   refutes: [fault-tolerance]

@@ -5,21 +5,6 @@ severity: note
 since: "0.2.0"
 file: mosquitto.conf
 reported_by:
-  - analysers/bridged/checks/find_wildcard_of_another_syntax.py
-  - analysers/bridged/deliveries/requirement_findings.py
-  - analysers/bridged/plan/nats/conflicts.py
-  - analysers/bridged/stages/failure_premises.py
-  - analysers/bridged/stages/leaf_clusters.py
-  - analysers/bridged/stages/premises.py
-  - analysers/bridged/storage/domain_findings.py
-  - analysers/bridged/storage/durability.py
-  - analysers/bridged/storage/lossy_stores.py
-  - analysers/bridged/storage/overflow_findings.py
-  - analysers/bridged/storage/restarts.py
-  - analysers/bridged/storage/store_findings.py
-  - analysers/bridged/storage/stream_findings.py
-  - analysers/bridged/storage/subscriber_limits.py
-  - analysers/content_routes.py
   - model/topology/resolution/clients.py
   - model/topology/resolution/filter_copies.py
   - model/topology/resolution/labelled_groups.py
@@ -27,7 +12,20 @@ reported_by:
   - model/topology/resolution/requirements.py
   - model/topology/resolution/scenarios.py
   - model/topology/resolution/topics.py
-  - run/unchecked_inputs.py
+  - plan/nats/plan.py
+  - prove/bridged/durability/outages.py
+  - rules/bridged/deliveries/requirements.py
+  - rules/bridged/durability/acknowledged.py
+  - rules/bridged/durability/overflows.py
+  - rules/bridged/durability/restarts.py
+  - rules/bridged/failures/premises.py
+  - rules/bridged/filters.py
+  - rules/bridged/premises.py
+  - rules/bridged/stores/clusters.py
+  - rules/bridged/stores/domains.py
+  - rules/bridged/stores/streams.py
+  - rules/content.py
+  - run/inputs.py
   - source/gaps.py
 traits:
   leaves_setting_unread: true

@@ -4,7 +4,7 @@ title: Acknowledged messages are lost when a broker restarts
 severity: error
 since: "0.3.0"
 reported_by:
-  - analysers/bridged/storage/restarts.py
+  - rules/bridged/durability/restarts.py
 verdict:
   fault: message loss
   faults: message losses

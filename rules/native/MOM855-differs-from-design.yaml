@@ -4,6 +4,7 @@ title: The deployment differs from its design
 severity: error
 since: "0.6.0"
 reported_by:
+  - checking/written_folders.py
   - deployments/designs/brokers.py
   - deployments/designs/clusters.py
   - deployments/designs/compose.py
@@ -18,7 +19,6 @@ reported_by:
   - deployments/designs/products/rabbitmq.py
   - deployments/designs/streams.py
   - deployments/designs/waiting_job.py
-  - lint/written_folders.py
 traits:
   compares_with_design: true
 verdict:

@@ -8,7 +8,7 @@ reported_by:
   - deployments/designs/links.py
   - deployments/designs/overrides.py
   - deployments/designs/settings.py
-  - run/unchecked_inputs.py
+  - run/inputs.py
 traits:
   compares_with_design: true
 verdict:

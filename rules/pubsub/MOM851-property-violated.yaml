@@ -4,7 +4,7 @@ title: A property of publish/subscribe clients can be violated
 severity: error
 since: "0.1.0"
 reported_by:
-  - analysers/clients/checks/find_property_violated.py
+  - rules/protocols/clients/rules.py
 verdict:
   fault: client property violation
   refutes: [client-properties]

@@ -4,7 +4,7 @@ title: A property holds only because part of it is never true
 severity: warning
 since: "0.1.0"
 reported_by:
-  - analysers/clients/checks/find_vacuous_property.py
+  - rules/protocols/clients/rules.py
 verdict:
   fault: client property violation
   unaffected: The property holds, although it may not say what was meant.

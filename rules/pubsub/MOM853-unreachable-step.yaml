@@ -4,7 +4,7 @@ title: No client can ever take a step
 severity: warning
 since: "0.1.0"
 reported_by:
-  - analysers/clients/checks/find_unreachable_step.py
+  - rules/protocols/clients/rules.py
 verdict:
   fault: client property violation
   unaffected: The properties hold for the steps that can occur.

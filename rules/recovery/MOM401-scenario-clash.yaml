@@ -4,7 +4,7 @@ title: A failure has two scenarios, or a scenario merges separate failures
 severity: error
 since: "0.1.0"
 reported_by:
-  - analysers/routed/checks/find_scenario_clash.py
+  - rules/routed/recovery.py
 verdict:
   fault: scenario error
   doubts: [delivery]

@@ -7,7 +7,7 @@ yields_to:
   MOM401: [merged-failure]
   MOM411: [planned-tables]
 reported_by:
-  - analysers/routed/checks/find_failure_without_scenario.py
+  - rules/routed/recovery.py
 traits:
   has_editor_fix: true
 verdict:

@@ -9,7 +9,7 @@ yields_to:
   MOM404: [row]
   MOM411: [planned-tables]
 reported_by:
-  - analysers/routed/checks/find_route_uses_failed_element.py
+  - rules/routed/recovery.py
 traits:
   has_route_fix: true
 verdict:

@@ -6,7 +6,7 @@ since: "0.1.0"
 yields_to:
   MOM411: [planned-tables]
 reported_by:
-  - analysers/routed/checks/find_ambiguous_entry.py
+  - rules/routed/recovery.py
 traits:
   has_route_fix: true
 verdict:

@@ -7,7 +7,7 @@ yields_to:
   MOM401: [repeated-colour]
   MOM411: [planned-tables]
 reported_by:
-  - analysers/routed/checks/find_missing_entry.py
+  - rules/routed/recovery.py
 traits:
   runs_per_service_level: true
   has_route_fix: true

@@ -13,7 +13,7 @@ yields_to:
   MOM409: [row]
   MOM411: [planned-tables]
 reported_by:
-  - analysers/routed/checks/find_not_shortest_after_failure.py
+  - rules/routed/recovery.py
 traits:
   has_route_fix: true
   reports_detour: true

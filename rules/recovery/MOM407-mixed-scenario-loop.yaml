@@ -6,7 +6,7 @@ since: "0.1.0"
 yields_to:
   MOM411: [planned-tables]
 reported_by:
-  - analysers/routed/checks/find_mixed_scenario_loop.py
+  - rules/routed/recovery.py
 traits:
   is_skipped_in_replays: true
 verdict:

@@ -7,7 +7,7 @@ yields_to:
   MOM304: [hop]
   MOM411: [planned-tables]
 reported_by:
-  - analysers/routed/checks/find_redundant_entry.py
+  - rules/routed/recovery.py
 traits:
   is_skipped_in_replays: true
   has_route_fix: true

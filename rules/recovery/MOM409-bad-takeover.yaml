@@ -4,9 +4,9 @@ title: A failed broker's clients cannot fail over
 severity: error
 since: "0.1.0"
 reported_by:
-  - analysers/routed/checks/find_bad_takeover.py
-  - analysers/empty_scenarios.py
-  - analysers/lost_clients.py
+  - prove/exemptions.py
+  - rules/failures.py
+  - rules/routed/failover.py
 traits:
   runs_per_service_level: true
   finds_loops_across_levels: true

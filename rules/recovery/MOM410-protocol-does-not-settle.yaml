@@ -4,8 +4,8 @@ title: The recovery protocol may not converge
 severity: error
 since: "0.1.0"
 reported_by:
-  - analysers/routed/checks/find_protocol_does_not_settle.py
-  - analysers/routed/flooding/reporting.py
+  - rules/protocols/flooding/rules.py
+  - rules/routed/recovery.py
 verdict:
   fault: recovery protocol error
   refutes: [fault-tolerance]

@@ -4,7 +4,7 @@ title: The network has changed since its recovery tables were planned
 severity: warning
 since: "0.4.0"
 reported_by:
-  - analysers/routed/checks/find_outdated_tables.py
+  - rules/routed/recovery.py
 verdict:
   fault: outdated plan
   unaffected: The findings that it replaces still decide the verdict.

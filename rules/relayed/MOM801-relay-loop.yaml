@@ -4,10 +4,10 @@ title: Messages loop forever between brokers
 severity: error
 since: "0.1.0"
 reported_by:
-  - analysers/bridged/loops/diagnosis.py
   - readers/products/aws/chains.py
   - readers/products/aws/destinations.py
   - readers/products/nats/leaf_faults.py
+  - rules/bridged/loops/findings.py
 traits:
   reports_bridged_loop: true
   symptoms: [excess]

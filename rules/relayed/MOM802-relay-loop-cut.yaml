@@ -4,8 +4,8 @@ title: Only the broker's loop prevention stops a cycle
 severity: warning
 since: "0.1.0"
 reported_by:
-  - analysers/bridged/loops/diagnosis.py
   - readers/products/nats/leaf_faults.py
+  - rules/bridged/loops/findings.py
 traits:
   symptoms: [excess]
   has_bridged_fix: true

@@ -4,16 +4,11 @@ title: Published messages do not reach a subscriber
 severity: error
 since: "0.1.0"
 reported_by:
+  - checking/requirements.py
+  - deployments/closed_topics.py
+  - model/topology/resolution/clients.py
   - readers/checks/find_refused_publishers.py
   - readers/checks/find_unreachable_consumers.py
-  - analysers/bridged/deliveries/client_findings.py
-  - analysers/bridged/deliveries/contradictions.py
-  - analysers/bridged/deliveries/reach.py
-  - analysers/bridged/deliveries/requirement_findings.py
-  - analysers/content_routes.py
-  - deployments/closed_topics.py
-  - lint/concerns.py
-  - model/topology/resolution/clients.py
   - readers/products/activemq/default_ttl.py
   - readers/products/artemis/diverts.py
   - readers/products/aws/chains.py
@@ -21,6 +16,11 @@ reported_by:
   - readers/products/aws/losses/fifo.py
   - readers/products/rabbitmq/linking/cluster_names.py
   - readers/products/rabbitmq/linking/queue_delivery.py
+  - rules/bridged/deliveries/clients.py
+  - rules/bridged/deliveries/never.py
+  - rules/bridged/deliveries/requirements.py
+  - rules/bridged/deliveries/undelivered.py
+  - rules/content.py
   - run/joined_designs.py
 traits:
   violates_survives: true

@@ -5,13 +5,12 @@ severity: warning
 since: "0.1.0"
 reported_by:
   - readers/checks/find_replicated_routes.py
-  - analysers/bridged/loops/diagnosis.py
-  - analysers/bridged/loops/renamed_duplicates.py
-  - analysers/bridged/storage/replays.py
   - readers/products/activemq/duplicates.py
   - readers/products/activemq/virtual.py
   - readers/products/nats/accounts.py
   - readers/products/rabbitmq/exchanges/retries.py
+  - rules/bridged/durability/standbys.py
+  - rules/bridged/loops/findings.py
 traits:
   symptoms: [excess]
   has_bridged_fix: true

@@ -4,8 +4,6 @@ title: A filter is never used
 severity: warning
 since: "0.1.0"
 reported_by:
-  - analysers/bridged/checks/find_dead_filter.py
-  - analysers/bridged/filters.py
   - readers/inputs/reading/unloaded.py
   - readers/products/activemq/connectors.py
   - readers/products/activemq/links.py
@@ -29,6 +27,7 @@ reported_by:
   - readers/products/rabbitmq/objects/bindings.py
   - readers/products/rabbitmq/objects/settings.py
   - readers/products/rabbitmq/reading/policies.py
+  - rules/bridged/filters.py
 traits:
   must_hold_in_every_slice: true
   judges_filter_use: true

@@ -4,9 +4,8 @@ title: A filter uses a wildcard from another protocol
 severity: warning
 since: "0.1.0"
 reported_by:
-  - analysers/bridged/checks/find_wildcard_of_another_syntax.py
-  - analysers/bridged/filters.py
   - readers/products/rabbitmq/objects/bindings.py
+  - rules/bridged/filters.py
 traits:
   has_bridged_fix: true
 verdict:

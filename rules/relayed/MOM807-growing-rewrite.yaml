@@ -4,8 +4,8 @@ title: Messages loop and their topic grows on every pass
 severity: error
 since: "0.1.0"
 reported_by:
-  - analysers/bridged/loops/diagnosis.py
   - readers/products/kafka/mirrors/mirror_links.py
+  - rules/bridged/loops/findings.py
 traits:
   reports_bridged_loop: true
   symptoms: [excess]

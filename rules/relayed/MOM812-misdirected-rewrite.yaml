@@ -4,12 +4,11 @@ title: A prefix remapping produces unexpected topics
 severity: warning
 since: "0.1.0"
 reported_by:
-  - analysers/bridged/checks/find_misdirected_rewrite.py
-  - analysers/bridged/filters.py
   - readers/products/mqtt/mosquitto_topics.py
   - readers/products/mqtt/nanomq_entries.py
   - readers/products/mqtt/rsmb.py
   - readers/products/mqtt/vernemq_topics.py
+  - rules/bridged/filters.py
 traits:
   judges_filter_use: true
   has_bridged_fix: true

@@ -4,10 +4,9 @@ title: A message reaches a broker that it must never reach
 severity: error
 since: "0.3.0"
 reported_by:
-  - analysers/bridged/deliveries/leaks.py
-  - analysers/bridged/deliveries/requirement_findings.py
-  - analysers/bridged/deliveries/stream_leaks.py
-  - analysers/content_routes.py
+  - rules/bridged/deliveries/never.py
+  - rules/bridged/deliveries/requirements.py
+  - rules/content.py
 traits:
   symptoms: [excess]
   hides_no_other_topic: true

@@ -4,16 +4,12 @@ title: Messages are lost in an outage
 severity: error
 since: "0.3.0"
 reported_by:
-  - analysers/bridged/stages/premises.py
-  - analysers/bridged/storage/acknowledged_findings.py
-  - analysers/bridged/storage/durability.py
-  - analysers/bridged/storage/lossy_stores.py
-  - analysers/bridged/storage/missing_streams.py
-  - analysers/bridged/storage/moved_backlogs.py
-  - analysers/bridged/storage/overflow_findings.py
-  - analysers/bridged/storage/standby_findings.py
-  - analysers/bridged/storage/stream_findings.py
-  - analysers/bridged/storage/subscriber_limits.py
+  - prove/bridged/durability/outages.py
+  - rules/bridged/durability/acknowledged.py
+  - rules/bridged/durability/overflows.py
+  - rules/bridged/durability/standbys.py
+  - rules/bridged/premises.py
+  - rules/bridged/stores/streams.py
 traits:
   harmed_broker_key: standby
 verdict:

@@ -4,7 +4,7 @@ title: The files suggest that no message takes a required route
 severity: warning
 since: "0.3.0"
 reported_by:
-  - analysers/bridged/deliveries/doubts.py
+  - rules/bridged/deliveries/keys.py
 verdict:
   fault: doubtful requirement
   doubts: [delivery, forbidden-delivery]

@@ -6,8 +6,8 @@ since: "0.1.0"
 yields_to:
   MOM502: [element]
 reported_by:
-  - analysers/routed/checks/find_single_point_of_failure.py
-  - analysers/bridged/fault_tolerance/resilience.py
+  - rules/bridged/failures/lost_routes.py
+  - rules/routed/failures.py
 traits:
   runs_per_service_level: true
   is_skipped_in_replays: true

@@ -4,11 +4,11 @@ title: A failure that `tolerate` covers interrupts a topic
 severity: error
 since: "0.1.0"
 reported_by:
-  - analysers/routed/checks/find_failure_not_tolerated.py
-  - analysers/bridged/fault_tolerance/failures.py
-  - analysers/bridged/fault_tolerance/lost_routes.py
-  - analysers/bridged/fault_tolerance/single_failures.py
-  - analysers/bridged/fault_tolerance/survival.py
+  - prove/bridged/failures/single_failures.py
+  - prove/bridged/failures/survival.py
+  - rules/bridged/failures/lost_routes.py
+  - rules/bridged/failures/scenarios.py
+  - rules/routed/failures.py
 traits:
   runs_per_service_level: true
   names_all_violating_topics: true

@@ -4,8 +4,8 @@ title: A failure scenario leaves no required route to check
 severity: warning
 since: "0.3.0"
 reported_by:
-  - analysers/routed/checks/find_empty_scenario.py
-  - analysers/empty_scenarios.py
+  - rules/failures.py
+  - rules/routed/failures.py
 traits:
   runs_per_service_level: true
   must_hold_in_every_slice: true

@@ -4,8 +4,8 @@ title: A failure scenario cuts off a working publisher or subscriber
 severity: error
 since: "0.4.0"
 reported_by:
-  - analysers/routed/checks/find_scenario_cuts_off_broker.py
-  - analysers/cut_scenarios.py
+  - rules/failures.py
+  - rules/routed/failures.py
 traits:
   runs_per_service_level: true
   symptoms: [loss]

@@ -6,9 +6,9 @@ since: "0.6.0"
 yields_to:
   MOM502: [element]
 reported_by:
-  - analysers/routed/checks/find_cut_beyond_uplink.py
-  - analysers/bridged/fault_tolerance/failures.py
-  - analysers/unprotected.py
+  - prove/exemptions.py
+  - rules/bridged/failures/scenarios.py
+  - rules/routed/failures.py
 traits:
   runs_per_service_level: true
   symptoms: [loss]

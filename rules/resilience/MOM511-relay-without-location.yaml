@@ -4,8 +4,8 @@ title: A route depends on a broker without a zone or site
 severity: warning
 since: "0.12.0"
 reported_by:
-  - analysers/routed/checks/find_relay_without_location.py
-  - analysers/unlocated_relays.py
+  - rules/failures.py
+  - rules/routed/marked_hops.py
 verdict:
   fault: relay without a location
   faults: relays without a location

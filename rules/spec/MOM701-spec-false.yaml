@@ -4,8 +4,8 @@ title: A temporal specification does not hold
 severity: error
 since: "0.1.0"
 reported_by:
-  - analysers/routed/checks/find_spec_false.py
-  - analysers/bridged/specifications/specs.py
+  - prove/bridged/specifications/checking.py
+  - rules/routed/specifications.py
 verdict:
   fault: violated specification
   refutes: [specifications]

@@ -4,8 +4,8 @@ title: A topic has no subscribers
 severity: warning
 since: "0.1.0"
 reported_by:
-  - analysers/checks/find_topic_without_subscriber.py
-  - analysers/bridged/deliveries/unheard.py
+  - rules/bridged/deliveries/undelivered.py
+  - rules/structure.py
 verdict:
   fault: publication without a subscriber
   faults: publications without a subscriber

@@ -4,7 +4,7 @@ title: A topic has no publishers
 severity: warning
 since: "0.1.0"
 reported_by:
-  - analysers/checks/find_topic_without_publisher.py
+  - rules/structure.py
 verdict:
   fault: topology error
   unaffected: The topic requires no delivery.

@@ -6,7 +6,7 @@ since: "0.1.0"
 yields_to:
   MOM304: [broker]
 reported_by:
-  - analysers/checks/find_isolated_broker.py
+  - rules/structure.py
 traits:
   explains_accepting_cut: true
 verdict:

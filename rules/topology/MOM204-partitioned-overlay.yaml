@@ -4,7 +4,7 @@ title: The broker network is partitioned
 severity: warning
 since: "0.1.0"
 reported_by:
-  - analysers/checks/find_partitioned_overlay.py
+  - rules/structure.py
 verdict:
   fault: topology error
   unaffected: The delivery check decides whether a required route crosses between the parts.

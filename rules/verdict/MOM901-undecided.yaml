@@ -4,10 +4,10 @@ title: A check did not finish
 severity: error
 since: "0.1.0"
 reported_by:
-  - analysers/bridged/proof.py
-  - analysers/interface.py
-  - analysers/routed/rule_limits.py
-  - lint/failures.py
+  - checking/results.py
+  - prove/interface.py
+  - rules/bridged/proof.py
+  - rules/routed/stages.py
 traits:
   invalidates_correction: true
 verdict:

@@ -2,7 +2,7 @@
 
 let flow = null; // the links, looping links, publishers and subscribers to highlight
 
-// Match tokens against a constraint. This mirrors `Pattern.step` in momlint/analysers/bridged/matching/automata.py.
+// Match tokens against a constraint. This mirrors `Pattern.step` in momlint/model/bridged/filters.py.
 function matches([strip, items, start, ends], tokens, separator) {
   if (strip.some((token, index) => tokens[index] !== token)) return false;
   let positions = new Set(start);

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from itertools import product
 
-from momlint.analysers.bridged.choices.guarantees import uncertain_spots
-from momlint.analysers.bridged.model.form import net_of
-from momlint.analysers.bridged.search.classes import Classes
-from momlint.analysers.bridged.search.graph import compute_outcome
 from momlint.base.access import Access
-from momlint.units.opening import open_bytes
-from tests.analysers.bridged.engines import holds
+from momlint.checking.reading import open_bytes
+from momlint.model.bridged.form import net_of
+from momlint.prove.bridged.choices.certainty import uncertain_spots
+from momlint.prove.bridged.graph.classes import Classes
+from momlint.prove.bridged.graph.copies import compute_outcome
 from tests.brokers.nats import nats_version, on_loopback
 from tests.brokers.nats_accounts import deliveries
+from tests.prove.bridged.engines import holds
 from tests.readers.products.judging import copies
 
 SUBJECTS = ["a.b", "a.c", "b.b", "b.c", "c"]

@@ -6,12 +6,14 @@ import tempfile
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from momlint.analysers.bridged.matching.patterns import Tokens
-from momlint.analysers.bridged.model.form import net_of
-from momlint.analysers.bridged.search.classes import Classes, TopicClass
-from momlint.analysers.bridged.search.graph import compute_outcome
 from momlint.base.access import Access
-from momlint.units.opening import Opened, open_bytes
+from momlint.checking.reading import open_bytes
+from momlint.model.bridged.filters import Tokens
+from momlint.model.bridged.form import net_of
+from momlint.model.bridged.topic_class import TopicClass
+from momlint.model.opened import Opened
+from momlint.prove.bridged.graph.classes import Classes
+from momlint.prove.bridged.graph.copies import compute_outcome
 from tests.readers.products.loading import load_files
 from tests.tools.flow.traced import traced
 

@@ -17,9 +17,9 @@ from typing import NamedTuple
 
 import pytest
 
-from momlint.analysers.bridged.model.form import BridgedNetwork, net_of
 from momlint.base.access import Access
-from momlint.units.opening import open_bytes
+from momlint.checking.reading import open_bytes
+from momlint.model.bridged.form import BridgedNetwork, net_of
 from tests.brokers import activemq
 from tests.brokers.processes import program, running
 from tests.brokers.rabbitmq import Rabbit

@@ -17,10 +17,10 @@ from collections import Counter
 import nats
 import pytest
 
-from momlint.analysers.bridged.model.form import net_of
 from momlint.base.access import Access
 from momlint.base.versions import parse_version
-from momlint.units.opening import open_file
+from momlint.checking.reading import open_file
+from momlint.model.bridged.form import net_of
 from tests.brokers.processes import program, running
 from tests.readers.products.nats.jetstream import FORMS, deployment, server, source, stream
 from tests.readers.products.nats.jetstream_sources import (

@@ -8,14 +8,14 @@ from pathlib import Path
 
 import pytest
 
-from momlint.analysers.stores.outages import placement_of
+from momlint.checking.reading import open_unit
 from momlint.model.facts.stores import Cluster
+from momlint.prove.stores.outages import placement_of
 from momlint.source.workspace import Workspace
-from momlint.units.opening import open_unit
-from tests.analysers.stores.oracle import subsets
-from tests.analysers.stores.racks import groups_of, hosts_of, servers, tolerating, with_topics
 from tests.brokers.java import JavaProgram, output_of
 from tests.brokers.kafka import running
+from tests.prove.stores.oracle import subsets
+from tests.prove.stores.racks import groups_of, hosts_of, servers, tolerating, with_topics
 from tests.support.repositories import write
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("repository")]

@@ -16,9 +16,9 @@ from typing import Any
 
 import pytest
 
-from momlint.analysers.bridged.model.form import net_of
 from momlint.cli.topologies import open_all
-from momlint.run.reading import ReadingOptions
+from momlint.model.bridged.form import net_of
+from momlint.run.options import ReadingOptions
 from momlint.tools.flow.topology import topologies_of
 from tests.brokers.processes import running
 from tests.readers.products.qpid.broker_links import auto, container, link_route, pull, push, rabbitmq

@@ -16,9 +16,9 @@ from pathlib import Path
 
 import pytest
 
-from momlint.analysers.bridged.model.form import net_of
 from momlint.base.access import Access
-from momlint.units.opening import open_bytes
+from momlint.checking.reading import open_bytes
+from momlint.model.bridged.form import net_of
 from tests.brokers.mosquitto import on_loopback
 from tests.brokers.processes import program, running
 from tests.brokers.rabbitmq import Rabbit

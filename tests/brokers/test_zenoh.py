@@ -13,9 +13,9 @@ import pytest
 
 import momlint
 from momlint.model.topology.covering import TopicIndex, covers
-from tests.analysers.routed.uplinks.designs import random_design
 from tests.brokers.edits.namespaces import outer_namespace
 from tests.brokers.processes import program
+from tests.prove.routed.uplinks.designs import random_design
 from tests.support.budget import SCALE
 from tests.support.paths import CHECKOUT
 from tests.support.timing import HANG_SECONDS

@@ -5,10 +5,10 @@ from __future__ import annotations
 from pathlib import Path
 
 import momlint
-from momlint.analysers.bridged.model.form import net_of
-from momlint.analysers.bridged.model.scenarios import scenario_in
 from momlint.base.access import Access
-from momlint.units.opening import open_bytes
+from momlint.checking.reading import open_bytes
+from momlint.model.bridged.form import net_of
+from momlint.model.bridged.scenarios import scenario_in
 from tests.tools.flow.traced import traced
 
 

@@ -8,7 +8,7 @@ from unittest import mock
 
 import pytest
 
-from momlint import lint
+from momlint import checking
 from momlint.report import FORMATS
 from tests.support.commands import Run
 
@@ -18,7 +18,7 @@ pytestmark = pytest.mark.usefixtures("folder")
 @pytest.mark.slow
 def test_every_format_at_once(run: Run, folder: Path) -> None:
     also = [word for name in FORMATS for word in ("--also", f"{name}={name}.out")]
-    with mock.patch("momlint.lint.lint_units", wraps=lint.lint_units) as checked:
+    with mock.patch("momlint.checking.lint_units", wraps=checking.lint_units) as checked:
         ran = run("check", "bad.yaml", "--format", "concise", *also)
     assert checked.call_count == 1
     assert ran.code == 1

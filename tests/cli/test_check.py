@@ -11,12 +11,12 @@ from xml.etree import ElementTree
 
 import pytest
 
-from momlint.analysers.routed import specs as ctl
-from momlint.analysers.temporal.result import SpecFalse, SpecTrace, SpecUndecided
 from momlint.cli.checking.check import exit_code
 from momlint.findings import Report, Summary
-from tests.analysers.routed.engines.nusmv import nusmv
+from momlint.model.formulas.systems import SpecFalse, SpecTrace, SpecUndecided
+from momlint.prove.routed.specifications import checking as ctl
 from tests.cli.topologies import BLACK_HOLE, GOOD, LOOP
+from tests.prove.routed.engines.nusmv import nusmv
 from tests.report.sample import BLACK_HOLE as ERROR
 from tests.report.sample import ISOLATED as A_WARNING
 from tests.report.sample import SINGLE_POINT as NOTE
@@ -393,7 +393,7 @@ def test_an_internal_error_shows_no_traceback(run: Run, monkeypatch: pytest.Monk
     def broken(*_: object) -> Report:
         raise ZeroDivisionError("division by zero\nand more")
 
-    monkeypatch.setattr("momlint.lint.lint_units", broken)
+    monkeypatch.setattr("momlint.checking.lint_units", broken)
     ran = run("check", "good.mom.yaml")
     assert ran.code == 2
     assert ran.err.startswith("momlint: internal error: ZeroDivisionError: division by zero\n")
@@ -404,5 +404,5 @@ def test_an_interruption_shows_no_traceback(run: Run, monkeypatch: pytest.Monkey
     def interrupted(*_: object) -> Report:
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("momlint.lint.lint_units", interrupted)
+    monkeypatch.setattr("momlint.checking.lint_units", interrupted)
     assert run("check", "good.mom.yaml").code == 130

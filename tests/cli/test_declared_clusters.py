@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from momlint.source.patching import Unpatchable
-from momlint.tools.fixing.refactor.renaming import RenameRefused
+from momlint.tools.fixing.renaming import RenameRefused
 from momlint.tools.lsp.completing import names_in, offers
 from momlint.tools.lsp.hovering import on_broker
 from tests.comparison.estates import compared, start_from

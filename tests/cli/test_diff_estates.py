@@ -8,7 +8,8 @@ from random import Random
 import pytest
 
 from bench.topologies.bench_diff import Estate, edited
-from momlint.analysers.routed import analyser, compared_scope
+from momlint.answers.routed import difference
+from momlint.rules.routed import stages
 from tests.support.repositories import run, write
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("empty_folder")]
@@ -69,14 +70,14 @@ def test_a_partial_repair_passes():
 
 
 def test_an_undecided_check_is_undecided(monkeypatch):
-    monkeypatch.setattr(analyser, "limited", lambda *_: None)
+    monkeypatch.setattr(stages, "limited", lambda *_: None)
     code, out = diff(estate(), estate())
     assert code == 3
     assert "`check` leaves `sales` and `prices` undecided" in out
 
 
 def test_only_some_subscribers_are_listed_but_all_are_checked(monkeypatch):
-    monkeypatch.setattr(compared_scope, "MAX_ENTRIES", 26 * 2)
+    monkeypatch.setattr(difference, "MAX_ENTRIES", 26 * 2)
     new = estate()
     del new.shops[17]["a"]
     code, out = diff(estate(), new, "--format", "json")

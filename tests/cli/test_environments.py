@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 import yaml
 
-from momlint.lint import Options
+from momlint.checking import Options
 from momlint.readers.inputs.lookup import deployments_at
-from momlint.run.workers.inventory import tables_of
+from momlint.tools.inventory.export import tables_of
 from tests.cli.bridged_sites import as_json
 from tests.cli.random_environments import Environment
 from tests.cli.view_data import page_data, states

@@ -10,7 +10,7 @@ import pytest
 import typer
 
 from momlint.cli.app import app
-from momlint.run.workers.inventory import tables_of
+from momlint.tools.inventory.export import tables_of
 from tests.cli.bridged_sites import PLAIN, bridge, commit
 from tests.run.changed_files import write_files
 from tests.support.commands import Run
@@ -136,7 +136,7 @@ def test_every_command(run: Run, folder: Path, monkeypatch: pytest.MonkeyPatch, 
     monkeypatch.setattr("momlint.tools.studio.server.serve", lambda *_: None)
     # The inventory builds its rows in this process. tests/run/workers covers writing them with Spark.
     monkeypatch.setattr("momlint.run.workers.choose.on_spark", lambda *_: nullcontext())
-    monkeypatch.setattr("momlint.run.workers.inventory.write_inventory", print_inventory)
+    monkeypatch.setattr("momlint.tools.inventory.export.write_inventory", print_inventory)
     a, b, topic = message.split()
     wrong = []
     for command, (accepted, text) in COMMANDS.items():

@@ -14,10 +14,10 @@ from hypothesis import strategies as st
 
 from momlint.base.access import Access
 from momlint.base.errors import UsageError
+from momlint.checking.reading import open_file
 from momlint.cli.converting.exchange import graphml, read_topology, topology_text
 from momlint.model.topology import Topology, load_source
 from momlint.source import read_source
-from momlint.units.opening import open_file
 from tests.support.budget import SCALE
 from tests.support.commands import Run
 from tests.support.paths import CHECKOUT

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from momlint.lint import Options, lint_unit, merge
+from momlint.checking import Options, lint_unit, merge
 from momlint.report import render
 from momlint.report.folding import folded
 from tests.support.commands import Run

@@ -11,7 +11,7 @@ import typer
 
 from momlint.cli.app import app
 from momlint.cli.commands.checking import CHECK_SECTIONS
-from momlint.run.arguments import Arguments
+from momlint.run.options import Arguments
 from tests.support.commands import Run
 
 PYTHON_TYPE = re.compile(r"<\w|\w\[[a-z]|\b(str|int|float|bool|None|True|False|TEXT|INTEGER|FLOAT)\b|\.\.\.\]\.\.\.")

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from momlint.lint import Options
+from momlint.checking import Options
 from momlint.report import render
 from tests.support.checking import lint_files
 from tests.support.paths import CHECKOUT

@@ -14,10 +14,10 @@ import yaml
 import z3
 
 from momlint import __version__
-from momlint.analysers.catalogue import load_rules
-from momlint.analysers.solving.nusmv import run as run_nusmv
-from tests.analysers.routed.engines.nusmv import nusmv
+from momlint.findings.catalogue import load_rules
+from momlint.solvers.nusmv import run as run_nusmv
 from tests.cli.topologies import BLACK_HOLE, GOOD, LOOP
+from tests.prove.routed.engines.nusmv import nusmv
 from tests.support.commands import Run, without_progress
 from tests.support.paths import CHECKOUT
 

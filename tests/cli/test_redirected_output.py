@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from momlint.cli import main
-from momlint.run.config import FORMATS
+from momlint.run.settings import FORMATS
 
 pytestmark = pytest.mark.usefixtures("empty_folder")
 

@@ -7,20 +7,20 @@ from pathlib import Path
 import pytest
 import z3
 
-from momlint.analysers.bridged.answers.routes import BridgedAnswers
-from momlint.analysers.routed.answers.routes import RoutedAnswers
-from momlint.analysers.solving.nusmv import run as run_nusmv
+from momlint.answers.bridged.routes import BridgedAnswers
+from momlint.answers.routed.routes import RoutedAnswers
 from momlint.api import check_text
+from momlint.checking import Options
 from momlint.findings.verdict import Status
-from momlint.lint import Options
 from momlint.model.topology import load_source
-from momlint.run.workers.inventory import tables_of
+from momlint.solvers.nusmv import run as run_nusmv
 from momlint.source import read_source
+from momlint.tools.inventory.export import tables_of
 from momlint.tools.lsp.completing import DeclaredNames, offers
 from momlint.tools.lsp.hovering import on_topic
 from momlint.tools.studio.requests import parse_edit
-from tests.analysers.routed.engines.nusmv import nusmv
-from tests.analysers.stores.racks import strimzi
+from tests.prove.routed.engines.nusmv import nusmv
+from tests.prove.stores.racks import strimzi
 from tests.support.paths import CHECKOUT
 from tests.support.repositories import run, write
 from tests.support.service_levels import BRIDGED, ROUTED, both_kinds, topology
@@ -196,9 +196,9 @@ def test_planning_again_follows_the_entries():
 
 @slow
 def test_a_certificate_requires_each_pair_in_the_failures_of_its_level():
-    from momlint.analysers.routed.certificate.claims import check_record
-    from momlint.analysers.routed.certificate.form import InvalidCertificate
-    from momlint.lint.certificate_files.routed import read_records
+    from momlint.checking.certificates.routed import read_records
+    from momlint.prove.certificates.routed.checker import check_record
+    from momlint.prove.certificates.routed.form import InvalidCertificate
 
     write({"topology.yaml": topology(TABLES, alarms="single-link")})
     assert run("check", "topology.yaml", "--certificate", "proof")[0] == 0

@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from tests.analysers.stores.stream_designs import SITE, US_TO_EU, stretched
 from tests.comparison.estates import compared, start_from
+from tests.prove.stores.stream_designs import SITE, US_TO_EU, stretched
 from tests.support.repositories import check, write
 from tests.support.verdicts import items_under
 from tests.tools.lsp.renaming import renamed

@@ -6,8 +6,8 @@ import shutil
 
 import pytest
 
-from momlint.analysers.bridged.analyser import BridgedAnalyser
-from momlint.lint.trials import narrowing
+from momlint.checking.advice import trials
+from momlint.rules.bridged.analyser import BridgedAnalyser
 from tests.comparison.estates import compared, text_of
 from tests.deployments.changes.effects.histories import commit
 from tests.support.budget import seeds
@@ -24,8 +24,8 @@ HUBS = ["hub-a", "hub-b"]
 def checked_topics(tmp_path, monkeypatch):
     """Narrow the trials of small files, and return the number of topics in each check."""
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(narrowing, "NARROW_FROM", 0)
-    monkeypatch.setattr(narrowing, "NARROW_SHARE", 0.9)
+    monkeypatch.setattr(trials, "NARROW_FROM", 0)
+    monkeypatch.setattr(trials, "NARROW_SHARE", 0.9)
     counts, analyse = [], BridgedAnalyser.analyse
 
     def counting(self, loaded, request):
@@ -111,7 +111,7 @@ def edited(edit, seed):
 def test_the_report_is_that_of_whole_checks(edit, run, seed, checked_topics, monkeypatch):
     edited(edit, seed)
     narrowed = run()
-    monkeypatch.setattr(narrowing, "NARROW_FROM", TOPICS + 1)
+    monkeypatch.setattr(trials, "NARROW_FROM", TOPICS + 1)
     assert narrowed.verdict.status != "proved"
     assert text_of(narrowed) == text_of(run())
 

@@ -9,11 +9,11 @@ from typing import Any
 
 import pytest
 
+from momlint.checking import Options, lint_bytes, merge
 from momlint.findings import baseline
-from momlint.lint import Options, lint_bytes, merge
 from momlint.model.facts.clients import ClientHop
 from momlint.model.topology.resolution.resolve import Resolver
-from tests.analysers.bridged.requirements.client_hops import RUN, hop
+from tests.prove.bridged.requirements.client_hops import RUN, hop
 
 RECORDS = (Path(__file__).parent / "releases/baselines/b13b6b82-clients.jsonl").read_text("utf-8").splitlines()
 #: The number of false alarms in a record. Record 1 has MOM805 for both links of its writer's takeover target.

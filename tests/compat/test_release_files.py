@@ -10,11 +10,11 @@ from pathlib import Path
 import pytest
 
 import momlint
-from momlint.analysers.routed.certificate import form
-from momlint.analysers.routed.recovery.colours import FailedElements
-from momlint.analysers.routed.recovery.read import read_recovery
 from momlint.findings.stored_addresses import normalise_addresses
-from tests.analysers.routed.recovery.topologies import expand, oracle_tables, triangle
+from momlint.model.recovery.read import read_recovery
+from momlint.prove.certificates.routed import form
+from momlint.prove.routed.recovery.colours import FailedElements
+from tests.prove.routed.recovery.topologies import expand, oracle_tables, triangle
 from tests.support.commands import Run
 
 RELEASES = Path(__file__).parent / "releases"

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from functools import cache
 from typing import NamedTuple
 
-from momlint.analysers.catalogue import rule_names
+from momlint.findings.catalogue import rule_names
 from tests.support.paths import CHECKOUT
 
 SOURCE = CHECKOUT / "momlint"

@@ -13,23 +13,23 @@ from tests.conventions.writes import changed_objects, path_of, queries_that_writ
 CONTEXT_NAMES = frozenset({"context", "_context", "whole", "_whole", "restricted"})
 #: The classes of the contexts, by the module that defines them.
 CONTEXTS = {
-    "analysers/bridged/context.py": "BridgedContext",
-    "analysers/routed/diagnosis/context.py": "CheckContext",
-    "analysers/routed/diagnosis/evidence.py": "EngineResults",
-    "analysers/routed/diagnosis/places.py": "SourceMap",
+    "rules/bridged/context.py": "BridgedContext",
+    "rules/routed/context.py": "CheckContext",
+    "prove/routed/evidence.py": "EngineResults",
+    "prove/routed/places.py": "SourceMap",
 }
 #: The functions that say "Return" and write into an argument, each with its reason.
 EXCEPTIONS = {
-    "analysers/bridged/deliveries/undelivered.py: _unproved": "It counts a reduction. No result reads the count.",
-    "analysers/bridged/propagation/region_search.py: search_regions": "It counts a reduction in the same way.",
-    "analysers/bridged/fault_tolerance/bases.py: Bases._ask": "It caches its answer in the base that it is about.",
-    "analysers/bridged/fault_tolerance/bases.py: Bases._exempt": "It caches the chains in the base that has them.",
-    "analysers/bridged/search/classes.py: Classes._decided": "It caches its answer in the class that it is about.",
-    "analysers/simulation/handling.py: Handler.targets": "It caches its answer in the job that it is about.",
-    "analysers/routed/budgets/longest.py: Towards.static_row": (
+    "prove/bridged/deliveries/subscriptions.py: _unproved": "It counts a reduction. No result reads the count.",
+    "prove/bridged/loops/shards.py: search_regions": "It counts a reduction in the same way.",
+    "prove/bridged/failures/colours.py: Bases._ask": "It caches its answer in the base that it is about.",
+    "prove/bridged/failures/colours.py: Bases._exempt": "It caches the chains in the base that has them.",
+    "prove/bridged/graph/classes.py: Classes._decided": "It caches its answer in the class that it is about.",
+    "tools/simulation/brokers.py: Handler.targets": "It caches its answer in the job that it is about.",
+    "prove/routed/budgets/longest.py: Towards.static_row": (
         "It notes the elements that it reads. Returning them would build two sets for each hop of each path."
     ),
-    "analysers/bridged/plan/mosquitto/brokers.py: _bridge_or_none": "It is a step of building the plan that it gets.",
+    "plan/mosquitto/brokers.py: _bridge_or_none": "It is a step of building the plan that it gets.",
 }
 
 

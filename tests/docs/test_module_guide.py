@@ -48,7 +48,7 @@ def test_the_first_example_reaches_each_named_module_and_template(run):
     assert "Proved: 1 topic is delivered" in ran.out
     reached = [Path(file) for file in files] + [Path(inspect.getfile(model)) for model in models]
     named = paths_in(FIRST_PATH)
-    assert "lint/pipeline.py" in named
+    assert "checking/pipeline.py" in named
     assert [name for name in named if not any(file.is_relative_to(PACKAGE / name) for file in reached)] == []
     assert set(re.findall(r"`templates/(\S+\.j2)`", FIRST_PATH)) <= templates
     assert TopologyFile in models

@@ -11,15 +11,15 @@ from typing import Any
 import pytest
 import yaml
 
-from momlint.analysers.routed.overlay.build import build_overlay
-from momlint.analysers.routed.overlay.superpaths import super_paths as super_paths_of
 from momlint.model.topology import load_source
+from momlint.prove.routed.next_hops.build import build_overlay
+from momlint.prove.routed.reductions import super_paths as super_paths_of
 from momlint.readers.formats.registry import FORMATS
 from momlint.readers.inputs.discovery.discover import kind_on_disk
 from momlint.source import read_source
-from tests.analysers.routed.engines.nusmv import nusmv
 from tests.examples.checking import check, momlint, source_line
 from tests.examples.oracle import EXAMPLES, Topology, read, super_paths
+from tests.prove.routed.engines.nusmv import nusmv
 from tests.support.timing import HANG_SECONDS
 from tests.support.verdicts import proved_routes, verdict_in, without_engines
 
@@ -53,8 +53,8 @@ ESTATES = {
     "retail/topology.yaml": 16,
 }
 
-#: See test_takeover.py, test_specifications.py, test_clients.py, test_sites.py, tests/analysers/custom_rules and
-#: tests/analysers/bridged/test_examples.py.
+#: See test_takeover.py, test_specifications.py, test_clients.py, test_sites.py, tests/rules/custom and
+#: tests/prove/bridged/test_examples.py.
 ELSEWHERE = [
     "first/topology.yaml",
     "qpid/topology.yaml",

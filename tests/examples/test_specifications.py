@@ -6,9 +6,9 @@ import json
 
 import pytest
 
-from momlint.analysers.solving.nusmv import run
-from tests.analysers.routed.engines.nusmv import nusmv
+from momlint.solvers.nusmv import run
 from tests.examples.checking import check, momlint, source_line
+from tests.prove.routed.engines.nusmv import nusmv
 
 SLIP = "three-brokers/slip.yaml"
 

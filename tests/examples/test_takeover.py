@@ -42,7 +42,7 @@ def test_paths_after_failover(source: str, dest: str, walk: list[str]) -> None:
 
 
 def test_the_ring_has_one_note() -> None:
-    """tests/analysers/routed/checks/test_mixed_colours.py lists the ring's transient loops."""
+    """tests/rules/routed/test_mixed_colours.py lists the ring's transient loops."""
     code, report = check("ring/topology.yaml")
     assert (code, [finding["code"] for finding in report["findings"]]) == (0, ["MOM407"])
 

@@ -13,14 +13,14 @@ from pathlib import Path
 
 import pytest
 
-from momlint.analysers.routed.cases.cuts import CutQuery
-from momlint.analysers.routed.graph import GraphEngine
-from momlint.analysers.routed.smt import SmtEngine
 from momlint.base import clock
 from momlint.base.clock import cpu_seconds, limited, listening, with_timer_paused
 from momlint.base.process_limit import ProcessLimit
+from momlint.checking import Options, lint_bytes, merge
 from momlint.cli import main
-from momlint.lint import Options, lint_bytes, merge
+from momlint.prove.routed.cases import CutQuery
+from momlint.prove.routed.graph.engine import GraphEngine
+from momlint.solvers.routed import SmtEngine
 from tests.hostile.fake_time import FakeTime
 from tests.support.cancelling import cancel_after
 from tests.support.timing import HANG_SECONDS, scaled, spin, use_cpu, work_seconds
@@ -239,7 +239,7 @@ def test_a_search_by_cases_that_hangs(monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.mark.parametrize("code", ["MOM502", "MOM301", "MOM601"])
 @pytest.mark.slow
 def test_a_rule_that_hangs(code: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    from momlint.analysers.catalogue import RuleName
+    from momlint.findings.catalogue import RuleName
 
     check_of = RuleName.check
 
@@ -255,7 +255,7 @@ def test_a_rule_that_hangs(code: str, monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.mark.slow
 def test_an_overlay_that_is_never_built(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("momlint.analysers.routed.levels.build", spin)
+    monkeypatch.setattr("momlint.rules.routed.levels.build", spin)
     found, kept = check(TRIANGLE, timeout=scaled(0.3))
     assert found == {
         "MOM901": [f"undecided: this topology was not checked: the time limit of {scaled(0.3):g} s was reached"]

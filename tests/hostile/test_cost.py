@@ -16,8 +16,8 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from momlint.cli import main
-from momlint.run.workers import expected
-from momlint.run.workers.expected import expected_seconds
+from momlint.run.workers import choose
+from momlint.run.workers.choose import expected_seconds
 from momlint.source import read_source
 from tests.run.workers.processes import INTERRUPTIBLE
 from tests.support.budget import SCALE
@@ -103,7 +103,7 @@ def test_estimating_work_opens_no_file(tmp_path: Path, monkeypatch: pytest.Monke
 
     watching = True
     sys.addaudithook(watch)
-    assert expected_seconds([str(tmp_path / "x.mom.yaml")])[0] >= expected.FILE_SECONDS
+    assert expected_seconds([str(tmp_path / "x.mom.yaml")])[0] >= choose.FILE_SECONDS
     watching = False
     assert opened == []
 

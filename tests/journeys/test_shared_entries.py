@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from momlint.source.patching import Unpatchable
-from momlint.tools.fixing.refactor.renaming import RenameRefused
+from momlint.tools.fixing.renaming import RenameRefused
 from tests.support.repositories import check, codes, write
 from tests.tools.lsp.renaming import renamed
 from tests.tools.studio.editing import edited

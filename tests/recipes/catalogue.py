@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from momlint.analysers import catalogue
 from momlint.base import resources, rule_files
+from momlint.findings import catalogue
 from tests.support.paths import CHECKOUT
 
 RULES = CHECKOUT / "rules"

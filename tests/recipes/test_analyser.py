@@ -1,4 +1,4 @@
-"""Tests the recipe for a new analyser: implement `Analyser` and register it in `momlint.analysers.registry`."""
+"""Tests the recipe for a new analyser: implement `Analyser` and register it in `momlint.rules.analysers`."""
 
 from __future__ import annotations
 
@@ -7,15 +7,15 @@ from pathlib import Path
 
 import pytest
 
-from momlint.analysers import registry
-from momlint.analysers.interface import Analyser, Analysis, FleetServices, Outcome, Request
 from momlint.base.errors import ReplayError
+from momlint.checking import Options, lint_bytes, merge
 from momlint.findings import Draft, Proof, Report, Summary
-from momlint.lint import Options, lint_bytes, merge
 from momlint.model.topology import LoadedTopology
+from momlint.prove.interface import Analyser, Analysis, FleetServices, Outcome, Request
+from momlint.rules import analysers
 from tests.recipes.catalogue import with_rule
 
-ROUTED = registry.analysers()[-1]
+ROUTED = analysers.analysers()[-1]
 
 
 class Rumours:
@@ -71,7 +71,7 @@ def checked(name: str, **options: tuple[str, ...]) -> Report:
 
 @pytest.fixture
 def with_rumours(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
-    monkeypatch.setattr(registry, "analysers", lambda: (RUMOURS, ROUTED))
+    monkeypatch.setattr(analysers, "analysers", lambda: (RUMOURS, ROUTED))
     with with_rule(tmp_path, "rumours", "MOM951", "no-neighbour"):
         yield
 
@@ -104,7 +104,7 @@ class Gossips(Rumours):
 @pytest.mark.usefixtures("with_rumours")
 @pytest.mark.slow
 def test_each_section_gets_one_analyser(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(registry, "analysers", lambda: (Gossips(), ROUTED))
+    monkeypatch.setattr(analysers, "analysers", lambda: (Gossips(), ROUTED))
     assert {"MOM951", "MOM203"} <= {finding.code for finding in checked("rumours").findings}
     assert {"ears", "graph"} <= set(checked("rumours").proof.engines)
     assert "MOM951" not in {finding.code for finding in checked("other").findings}

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
+from momlint.checking import Options, lint_unit, merge
 from momlint.findings import Position, Problem, Span
-from momlint.lint import Options, lint_unit, merge
 from momlint.source import MappingNode, Node, ScalarNode, SequenceNode, Source, Tree
 from momlint.source.decoding import Text, decode
 from momlint.source.readers import READERS

@@ -9,11 +9,11 @@ from types import ModuleType
 
 import pytest
 
-from momlint.analysers.bridged.context import BridgedContext
-from momlint.analysers.routed.diagnosis.context import CheckContext
+from momlint.checking import Options, lint_bytes, merge
 from momlint.findings import Draft, Span
-from momlint.lint import Options, lint_bytes, merge
 from momlint.model.topology.resolved import Topology
+from momlint.rules.bridged.context import BridgedContext
+from momlint.rules.routed.context import CheckContext
 from tests.recipes.catalogue import with_rule
 
 ROUTED = b"""\

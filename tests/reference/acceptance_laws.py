@@ -214,7 +214,7 @@ def _in_empty_folder():
     with (
         TemporaryDirectory() as folder,
         chdir(folder),
-        patch("momlint.lint.corrections._MAX_TRIALS", 0),
+        patch("momlint.checking.advice.corrections._MAX_TRIALS", 0),
         routed_series.without_root_causes(),
     ):
         SETTINGS.write_text('ignore = ["MOM501"]\n')

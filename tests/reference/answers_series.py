@@ -11,12 +11,12 @@ from collections import Counter, defaultdict
 from itertools import pairwise
 from random import Random
 
-from momlint.analysers.bridged.answers.routes import BridgedAnswers
-from momlint.analysers.explanations import MessageQuery
-from momlint.analysers.routed.answers.routes import RoutedAnswers
+from momlint.answers.bridged.routes import BridgedAnswers
+from momlint.answers.records import MessageQuery
+from momlint.answers.routed.routes import RoutedAnswers
 from momlint.base.access import Access
 from momlint.base.errors import TooLarge
-from momlint.units.opening import open_bytes
+from momlint.checking.reading import open_bytes
 from tests.reference import bridged, bridged_comparison, bridged_flow, bridged_generator, routed, routed_series
 
 #: The statuses of a bridged route, from the worst to the best.

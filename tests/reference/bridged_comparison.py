@@ -116,8 +116,8 @@ def _settings_of(document):
 def check(document, *, reduced=False, engine="auto"):
     """Check a file. Skip the slow searches for corrections, root causes and MOM501, which decide no verdict."""
     with forced_reductions() if reduced else nullcontext(), pytest.MonkeyPatch.context() as patch:
-        patch.setattr("momlint.lint.corrections._MAX_TRIALS", 0)
-        patch.setattr("momlint.lint.causes.search._MAX_CAUSES", 0)
+        patch.setattr("momlint.checking.advice.corrections._MAX_TRIALS", 0)
+        patch.setattr("momlint.checking.advice.causes.search._MAX_CAUSES", 0)
         with _settings_of(document) as config:
             return momlint.check_text(
                 text_of(document), "topology.yaml", ignore=["MOM501"], config=config, engine=engine

@@ -3,10 +3,10 @@
 import copy
 import random
 
-from momlint.analysers.bridged.lowering.listing import list_requirements
-from momlint.analysers.bridged.model.form import net_of
 from momlint.cli.checking.check import exit_code
+from momlint.model.bridged.form import net_of
 from momlint.model.topology.load import load_source
+from momlint.prove.bridged.requirements.listing import list_requirements
 from momlint.source import read_source
 from tests.reference.bridged import SHORT_FORMS, WARNINGS, Reference, as_list
 from tests.reference.bridged_comparison import RULE_CODES, check, entry_states, is_undecided, kinds_of, text_of

@@ -9,12 +9,12 @@ import random
 import sys
 from collections import Counter
 
-from momlint.analysers.bridged.model.form import net_of
-from momlint.analysers.bridged.solver.cross_check import CrossCheck, Engines, Queries
-from momlint.analysers.bridged.specifications.paths import PathModel
-from momlint.analysers.bridged.specifications.specs import SpecViolation, decide
-from momlint.analysers.temporal.result import SpecUndecided
-from tests.analysers.bridged.engines import topology_of
+from momlint.model.bridged.form import net_of
+from momlint.model.formulas.systems import SpecUndecided
+from momlint.prove.bridged.confirm import CrossCheck, Engines, Queries
+from momlint.prove.bridged.specifications.checking import SpecViolation, decide
+from momlint.prove.bridged.specifications.paths import PathModel
+from tests.prove.bridged.engines import topology_of
 from tests.reference.bridged import Reference
 from tests.reference.bridged_comparison import text_of
 from tests.reference.bridged_flow import TooLarge, ends_of

@@ -15,8 +15,8 @@ from random import Random
 import pytest
 
 import momlint
-from momlint.analysers.bridged.answers.routes import BridgedAnswers
-from momlint.analysers.routed.answers.routes import RoutedAnswers
+from momlint.answers.bridged.routes import BridgedAnswers
+from momlint.answers.routed.routes import RoutedAnswers
 from momlint.report.causes import by_cause
 from tests.reference import bridged, routed
 from tests.reference.answers_series import bridged_statuses, routed_status, topology_from
@@ -129,7 +129,7 @@ def _wrong_marks(document, kind, seen):
 def _wrong_counts(document, kind, seen):
     with pytest.MonkeyPatch.context() as patch:
         # The counts do not depend on the slow search for an edit.
-        patch.setattr("momlint.lint.causes.search._MAX_CAUSES", 0)
+        patch.setattr("momlint.checking.advice.causes.search._MAX_CAUSES", 0)
         report = momlint.check_text(json.dumps(document), "topology.yaml", ignore=["MOM501"])
     for block in by_cause(report.findings):
         extent = block.root_cause and block.root_cause.extent

@@ -12,7 +12,7 @@ from itertools import combinations, product
 from random import Random
 from unittest.mock import patch
 
-from momlint.analysers.routed.cases import cuts
+from momlint.prove.routed import cases as cuts
 from tests.reference.confirmations import confirmation_of
 from tests.reference.routed import NORMAL, RoutedNetwork, subsets
 from tests.reference.routed_series import Outcome, checked, differences, run_series

@@ -14,7 +14,7 @@ from xml.etree import ElementTree
 
 import pytest
 
-from momlint.lint import Options
+from momlint.checking import Options
 from momlint.tools.view.gathering import gather
 from momlint.tools.view.image import svg
 from tests.reference.bridged import ROLES
@@ -188,8 +188,8 @@ def disagreements(design, seen):
     """Return how the pictures of a design's findings differ from the reference. `seen` counts what was compared."""
     with pytest.MonkeyPatch.context() as patch:
         # The marks do not depend on the slow searches for an edit.
-        patch.setattr("momlint.lint.corrections._MAX_TRIALS", 0)
-        patch.setattr("momlint.lint.causes.search._MAX_CAUSES", 0)
+        patch.setattr("momlint.checking.advice.corrections._MAX_TRIALS", 0)
+        patch.setattr("momlint.checking.advice.causes.search._MAX_CAUSES", 0)
         content = gather(["topology.yaml"], Options(engine="graph"), {"topology.yaml": text_of(design).encode()})
     (picture,), reference = content.pictures, Consequences(design)
     lines = []

@@ -14,16 +14,15 @@ from contextlib import suppress
 from functools import cached_property
 from itertools import combinations, pairwise, product
 
-from momlint.analysers.bridged.model.form import net_of
-from momlint.analysers.bridged.model.leaves import Leaves, may_pass_on
-from momlint.analysers.bridged.model.ports import broker_channels, cyclic_channels, families_of, topic_channels
-from momlint.analysers.bridged.model.scenarios import Scenario, elements
-from momlint.analysers.bridged.propagation.pruning import Pruner, without_dead_ends
-from momlint.analysers.bridged.propagation.reduction import Reduction
-from momlint.analysers.bridged.solver.cross_check import CrossCheck, Engines, Queries
 from momlint.base import errors
 from momlint.base.access import Access
-from momlint.units.opening import open_bytes
+from momlint.checking.reading import open_bytes
+from momlint.model.bridged.families import broker_channels, cyclic_channels, families_of, topic_channels
+from momlint.model.bridged.form import net_of
+from momlint.model.bridged.leaves import Leaves, may_pass_on
+from momlint.model.bridged.scenarios import Scenario, elements
+from momlint.prove.bridged.confirm import CrossCheck, Engines, Queries
+from momlint.prove.bridged.reductions.regions import Pruner, Reduction, without_dead_ends
 from tests.reference.bridged_comparison import text_of
 from tests.reference.bridged_flow import Network, TooLarge, connection_of, ends_of
 from tests.reference.bridged_networks import NETWORK_EDITS, PROPERTY_EDITS, add_link, skeleton

@@ -14,8 +14,8 @@ from typing import NamedTuple
 import pytest
 
 import momlint
-from momlint.analysers.bridged.failure_search.smt_tolerance import FailureSearch
-from momlint.analysers.solving.limits import GaveUp
+from momlint.solvers.bridged.tolerance import FailureSearch
+from momlint.solvers.sessions import GaveUp
 from tests.reference.bridged_comparison import disagreements, text_of
 from tests.reference.bridged_fleets import NETWORKS, generate
 from tests.reference.bridged_flow import TooLarge
@@ -70,8 +70,8 @@ MODES = {
 def check(document, engine):
     """Check a file. Skip the slow searches for corrections and root causes."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("momlint.lint.corrections._MAX_TRIALS", 0)
-        patch.setattr("momlint.lint.causes.search._MAX_CAUSES", 0)
+        patch.setattr("momlint.checking.advice.corrections._MAX_TRIALS", 0)
+        patch.setattr("momlint.checking.advice.causes.search._MAX_CAUSES", 0)
         return momlint.check_text(text_of(document), "topology.yaml", engine=engine)
 
 

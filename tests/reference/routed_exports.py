@@ -14,7 +14,7 @@ from tempfile import TemporaryDirectory
 
 import z3
 
-from momlint.analysers.solving import nusmv
+from momlint.solvers import nusmv
 from tests.reference.routed import RoutedNetwork
 from tests.reference.routed_answers import declared_scenarios
 from tests.reference.routed_generator import add_random_colour, features_of

@@ -72,7 +72,7 @@ class _Dumper(yaml.CSafeDumper):
 
 def without_root_causes():
     """Skip the search for root causes. It decides no verdict, and repeats the check of a faulty file many times."""
-    return patch("momlint.lint.causes.search._MAX_CAUSES", 0)
+    return patch("momlint.checking.advice.causes.search._MAX_CAUSES", 0)
 
 
 def _rules_text(topology):
@@ -93,7 +93,7 @@ def _with_current_plan(topology):
     """Let momlint accept the digest of generated tables. MOM411 would otherwise replace their findings."""
     if topology.get("failures", {}).get("planned", {}).get("network") != DIGEST:
         return nullcontext()
-    return patch("momlint.analysers.routed.recovery.record.network_digest", return_value=DIGEST)
+    return patch("momlint.prove.routed.recovery.colours.network_digest", return_value=DIGEST)
 
 
 def checked(topology, engine="graph", *, is_reduced=False, usual=()):

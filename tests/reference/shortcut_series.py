@@ -11,12 +11,11 @@ import sys
 from contextlib import suppress
 from itertools import islice, pairwise
 
-from momlint.analysers.bridged.deliveries.delivery import check_requirements
-from momlint.analysers.bridged.fault_tolerance.branches import loss_of
-from momlint.analysers.bridged.fault_tolerance.single_failures import NormalDeliveries, Shortcuts
-from momlint.analysers.bridged.fault_tolerance.violation_search import ViolationSearch
-from momlint.analysers.bridged.model.scenarios import Scenario, elements
-from momlint.analysers.bridged.propagation.outcomes import Outcomes
+from momlint.model.bridged.scenarios import Scenario, elements
+from momlint.prove.bridged.deliveries.judge import check_requirements
+from momlint.prove.bridged.failures.single_failures import NormalDeliveries, Shortcuts, loss_of
+from momlint.prove.bridged.failures.survival import ViolationSearch
+from momlint.prove.bridged.loops.search import Outcomes
 from tests.reference import premise_series
 from tests.reference.bridged_flow import Network, TooLarge
 from tests.reference.bridged_networks import (

@@ -2,7 +2,7 @@
 
 import pytest
 
-from momlint.analysers.bridged.answers.routes import BridgedAnswers
+from momlint.answers.bridged.routes import BridgedAnswers
 from momlint.model.topology import Tolerate
 from tests.reference.bridged_comparison import text_of
 from tests.reference.cluster_generator import PRODUCTS, generate

@@ -18,7 +18,7 @@ from tests.reference import (
 from tests.support.counters import counted_reductions
 from tests.support.reductions import THRESHOLDS, short_name
 
-README = Path(__file__).parents[2] / "momlint" / "analysers" / "README.md"
+README = Path(__file__).parents[2] / "momlint" / "prove" / "README.md"
 
 
 def _fleets():

@@ -7,7 +7,7 @@ from random import Random
 import pytest
 import yaml
 
-from tests.analysers.routed.engines.nusmv import nusmv
+from tests.prove.routed.engines.nusmv import nusmv
 from tests.reference import depth_series, routed_certificates, routed_exports, routed_plans
 from tests.reference.routed import RoutedNetwork
 from tests.reference.routed_generator import random_topology

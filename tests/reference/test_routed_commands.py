@@ -9,7 +9,7 @@ import pytest
 import yaml
 import z3
 
-from momlint.lint import Options
+from momlint.checking import Options
 from momlint.tools.fixing.fixer import Fixer
 from momlint.tools.view.gathering import gather
 from momlint.tools.view.showing import faults_in
@@ -175,8 +175,8 @@ def test_all_commands_agree_with_the_reference(run, seed, monkeypatch):
 
 @pytest.mark.parametrize("seed", seeds(6))
 def test_diff_passes_no_broken_route_that_it_does_not_list(run, seed, monkeypatch):
-    monkeypatch.setattr("momlint.analysers.routed.difference.MAX_PROMISED", 0)
-    monkeypatch.setattr("momlint.analysers.routed.compared_scope.MAX_ENTRIES", 1)
+    monkeypatch.setattr("momlint.answers.routed.difference.MAX_PROMISED", 0)
+    monkeypatch.setattr("momlint.answers.routed.difference.MAX_ENTRIES", 1)
     before, _, old, new = versions(Random(seed))
     if broken_routes(old, new, known={*elements_of(before)}):
         assert run("diff", "old.yaml", "new.yaml").code in (1, 3)

@@ -12,11 +12,9 @@ from collections import Counter
 from itertools import product
 
 from momlint.base.access import Access
-from momlint.lint import Options
-from momlint.lint.trials.budget import Budget
-from momlint.lint.trials.narrowing import Narrowing
-from momlint.lint.trials.running import Trials, trial_options
-from momlint.units.opening import open_bytes
+from momlint.checking import Options
+from momlint.checking.advice.trials import Budget, Narrowing, Trials, trial_options
+from momlint.checking.reading import open_bytes
 from tests.reference.bridged import WARNINGS, faults_of
 from tests.reference.bridged_comparison import text_of
 from tests.support.budget import seeds

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from momlint.analysers.catalogue import rule_names
+from momlint.checking.verdict import as_reported, decide
 from momlint.findings import (
     Affected,
     Finding,
@@ -17,8 +17,8 @@ from momlint.findings import (
     Summary,
     Witness,
 )
+from momlint.findings.catalogue import rule_names
 from momlint.findings.verdict import Property, counted_engine_use
-from momlint.lint.verdict import as_reported, decide
 
 SIX = """\
 momlint: 1

@@ -11,9 +11,9 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from momlint import __version__
-from momlint.analysers.catalogue import Rule, load_rules
+from momlint.checking import Options, lint_bytes, merge
 from momlint.findings import Finding, Position, Report, Span, Summary
-from momlint.lint import Options, lint_bytes, merge
+from momlint.findings.catalogue import Rule, load_rules
 from momlint.report import FORMATS, render
 from tests.deployments.changes.effects.histories import check_change
 from tests.support.checking import lint_files

@@ -15,8 +15,8 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from momlint.analysers.catalogue import load_rules
 from momlint.findings import Affected, Finding, Related, Report, Severity, Witness
+from momlint.findings.catalogue import load_rules
 from momlint.report import FORMATS, concise, github, gitlab, junit, markdown, render, sarif
 from momlint.report import json as json_report
 from momlint.report.line_hash import line_hashes

@@ -12,42 +12,42 @@ from tests.support.promises import KAFKA
 
 #: The tests in which an input contradicts some conditions, and the proof goes.
 TESTED = {
-    "analysers.bridged.test_assumed_releases": {
+    "prove.bridged.test_assumed_releases": {
         "a_subscriber_in_the_leaf_cluster_withholds_the_proof_of_an_old_hub": "hub-release leaf-cluster-subscriptions",
         "an_old_kafka_refuses_a_minimum_above_the_replicas": "fewer-insync-replicas",
     },
-    "analysers.bridged.test_address_choices": {"a_leaf_node_learns_the_cluster": "learnt-addresses"},
-    "analysers.bridged.backlogs.test_subscribers": {
+    "prove.bridged.test_address_choices": {"a_leaf_node_learns_the_cluster": "learnt-addresses"},
+    "prove.bridged.backlogs.test_subscribers": {
         "the_files_of_kafka_are_compared": "records-kept offsets-kept default-limits",
         "the_files_of_mosquitto_are_compared": "queues-have-room",
         "a_stated_queue_length_that_is_too_short": "subscriber-backlogs",
     },
-    "analysers.bridged.requirements.test_unnamed_clients": {
+    "prove.bridged.requirements.test_unnamed_clients": {
         "a_producer_that_waits_for_no_acknowledgement": "acks-all",
         "a_subscriber_with_a_clean_session": "durable-sessions",
         "a_publisher_of_transient_messages": "persistent-messages",
         "a_consumer_that_starts_at_the_latest_record": "failover-clients",
     },
-    "analysers.bridged.requirements.test_client_hops": {
+    "prove.bridged.requirements.test_client_hops": {
         "a_broken_condition_is_an_error_at_its_line": "client-connect client-permission client-group",
     },
-    "analysers.bridged.requirements.test_end_nodes": {
+    "prove.bridged.requirements.test_end_nodes": {
         "a_right_is_not_a_use": "client-writes client-reads",
         "a_nats_client_learns_nothing_from_a_silent_cluster": "client-members",
         "a_takeover_needs_the_address_and_the_rights_at_the_standby": "client-failover",
         "an_option_is_the_durability_of_the_link": """
             client-acks client-persistence client-confirms client-acknowledgement client-qos client-session""",
     },
-    "analysers.stores.test_domains": {"rules_and_numbers_of_domains": "machine-for-each-member"},
-    "analysers.stores.test_failure_premises": {
+    "prove.stores.test_domains": {"rules_and_numbers_of_domains": "machine-for-each-member"},
+    "prove.stores.test_failure_premises": {
         "a_grace_period_that_cuts_the_stop_hook_short": "stop-hook",
         "a_rule_that_puts_two_servers_on_one_machine": "separate-machines",
         "too_few_zookeeper_servers_for_a_lost_machine": "zookeeper",
     },
-    "analysers.stores.test_restarts": {
+    "prove.stores.test_restarts": {
         "a_stop_that_kills_the_broker_before_it_saves": "orderly-restart",
     },
-    "analysers.stores.test_sessions": {
+    "prove.stores.test_sessions": {
         "too_few_replicas_of_a_session": "sessions-replicated",
     },
     "deployments.designs.test_evidence": {
@@ -60,9 +60,9 @@ TESTED = {
         "a_node_that_declares_its_queues_before_the_others_join": "nodes-joined",
         "a_standby_that_is_pinned_to_the_site_of_its_primary": "designed-sites",
     },
-    "lint.test_missing_facts": {"a_relay_needs_the_label_that_fails": "outside-zones outside-sites"},
+    "checking.test_missing_facts": {"a_relay_needs_the_label_that_fails": "outside-zones outside-sites"},
     "deployments.designs.test_members": {"the_deployed_standby_needs_the_topic_too": "standby-subscriptions"},
-    "lint.test_default_proof": {
+    "checking.test_default_proof": {
         "a_wrong_port_of_a_stock_broker_fails_the_run": "client-port",
         "a_listener_that_advertises_loopback_refuses_another_container": "client-advertised",
     },

@@ -10,8 +10,8 @@ from typing import Any
 import jsonschema
 import pytest
 
+from momlint.checking import Options
 from momlint.cli.information.schema import KINDS, schema_of
-from momlint.lint import Options
 from momlint.report import render
 from tests.support.checking import lint_files
 from tests.support.commands import Run

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from momlint.analysers.catalogue import Rule, load_rules
+from momlint.findings.catalogue import Rule, load_rules
 from tests.report.snapshots import FOLDER, snapshot
 
 

@@ -12,7 +12,7 @@ from functools import cache
 from pathlib import Path
 
 import momlint
-from momlint.analysers.catalogue import RULES_WITH_KINDS
+from momlint.findings.catalogue import RULES_WITH_KINDS
 
 OF_STARTING = ("MOM813", "MOM835")
 CODES = (*RULES_WITH_KINDS, *OF_STARTING)

@@ -11,10 +11,10 @@ import pytest
 import yaml
 
 import momlint
-from momlint.analysers.catalogue import RULES_WITH_KINDS, Rule, built_in_names, load_kinds, load_rules, rule_name
 from momlint.base.faults import declared_fault
 from momlint.base.phrasing import entries, phrase, templates
 from momlint.cli import completing
+from momlint.findings.catalogue import RULES_WITH_KINDS, Rule, built_in_names, load_kinds, load_rules, rule_name
 from momlint.tools.lsp.hovering import on_finding
 from tests.rules.reasons import OF_STARTING, reasons_in, reported_reasons
 from tests.support.commands import Run

@@ -13,26 +13,26 @@ from pathlib import Path
 import pytest
 import yaml
 
-from momlint.analysers import checks
-from momlint.analysers.bridged import checks as bridged_checks
-from momlint.analysers.catalogue import RuleName, load_rules, rule_names
-from momlint.analysers.clients.analyser import FAMILY as PUBSUB
-from momlint.analysers.routed.analyser import FAMILIES
-from momlint.analysers.sites.analyser import FAMILY as DELIVERY
+from momlint.checking import Options
+from momlint.findings.catalogue import RuleName, load_rules, rule_names
 from momlint.findings.wording import table
-from momlint.lint import Options
-from tests.analysers.routed.engines.nusmv import nusmv
+from momlint.rules import structure
+from momlint.rules.bridged import filters as bridged_checks
+from momlint.rules.protocols.clients.rules import FAMILY as PUBSUB
+from momlint.rules.protocols.sites.rules import FAMILY as DELIVERY
+from momlint.rules.routed.stages import FAMILIES
+from tests.prove.routed.engines.nusmv import nusmv
 from tests.support.checking import lint_files
 
 HERE = Path(__file__).parent
 #: The package that holds the checks of each rule category.
 CHECKS = {
     **dict.fromkeys(FAMILIES, "momlint.analysers.routed.checks"),
-    checks.FAMILY: "momlint.analysers.checks",
+    structure.FAMILY: "momlint.rules.structure",
     PUBSUB: "momlint.analysers.clients.checks",
     DELIVERY: "momlint.analysers.sites.checks",
 }
-#: Rules that no single file triggers. tests/analysers covers MOM901 and MOM902, and tests/readers/products covers
+#: Rules that no single file triggers. tests/prove covers MOM901 and MOM902, and tests/readers/products covers
 #: MOM309 and MOM802.
 WITHOUT_FIXTURE = {"MOM309", "MOM504", "MOM507", "MOM802", "MOM836", "MOM855", "MOM856", "MOM901", "MOM902"}
 CASES = sorted(path for path in HERE.glob("MOM*/*") if path.suffix in (".yaml", ".conf", ".json"))

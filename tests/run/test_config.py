@@ -10,7 +10,7 @@ import jsonschema
 import pytest
 
 from momlint.base.errors import UsageError
-from momlint.run import config
+from momlint.run import settings
 from tests.support.commands import Run
 
 FULL = """\
@@ -45,7 +45,7 @@ MOM5 = "warning"
 
 def test_all_settings(tmp_path: Path) -> None:
     (tmp_path / "momlint.toml").write_text(FULL)
-    found = config.find(str(tmp_path))
+    found = settings.find(str(tmp_path))
     assert found.base == str(tmp_path)
     assert found.select == ("MOM3", "MOM2", "MOM602")
     assert found.ignore == ("MOM306",)
@@ -59,36 +59,36 @@ def test_all_settings(tmp_path: Path) -> None:
     assert (found.severity, found.baseline) == ((("MOM5", "warning"),), "known.json")
     assert found.rules == ("ci/rules",)
     assert (found.strict, found.vars) == (True, (("HUB", "hub.example"),))
-    assert found.given == config.KEYS
+    assert found.given == settings.KEYS
 
 
 def test_every_key_is_read(tmp_path: Path) -> None:
     (tmp_path / "momlint.toml").write_text(FULL)
-    assert all(f"{key} =" in FULL or f"[{key}]" in FULL for key in config.KEYS)
+    assert all(f"{key} =" in FULL or f"[{key}]" in FULL for key in settings.KEYS)
 
 
 def test_the_nearest_file_wins_and_momlint_toml_comes_first(tmp_path: Path) -> None:
     inner = tmp_path / "a" / "b"
     inner.mkdir(parents=True)
     (tmp_path / "momlint.toml").write_text('engine = "smt"\n')
-    assert config.find(str(inner / "x.yaml")).engine == "smt"
+    assert settings.find(str(inner / "x.yaml")).engine == "smt"
     (tmp_path / "a" / "pyproject.toml").write_text('[tool.momlint]\nengine = "graph"\n')
-    assert config.find(str(inner)).engine == "graph"
+    assert settings.find(str(inner)).engine == "graph"
     (tmp_path / "a" / "momlint.toml").write_text('engine = "auto"\n')
-    assert config.find(str(inner)).engine == "auto"
+    assert settings.find(str(inner)).engine == "auto"
     # A pyproject.toml without the table is skipped.
     (inner / "pyproject.toml").write_text("[tool.other]\n")
-    assert config.find(str(inner / "gone" / "x.yaml")).engine == "auto"
+    assert settings.find(str(inner / "gone" / "x.yaml")).engine == "auto"
 
 
 def test_a_named_file(tmp_path: Path) -> None:
     other = tmp_path / "other.toml"
     other.write_text('engine = "smt"\n')
-    assert config.load(str(other)).engine == "smt"
+    assert settings.load(str(other)).engine == "smt"
     project = tmp_path / "pyproject.toml"
     project.write_text("")
     with pytest.raises(UsageError, match=r"there is no table \[tool.momlint\]"):
-        config.load(str(project))
+        settings.load(str(project))
 
 
 @pytest.mark.parametrize(
@@ -120,14 +120,14 @@ def test_a_named_file(tmp_path: Path) -> None:
 def test_invalid_settings(tmp_path: Path, text: str, said: str) -> None:
     (tmp_path / "momlint.toml").write_text(text)
     with pytest.raises(UsageError) as caught:
-        config.find(str(tmp_path))
+        settings.find(str(tmp_path))
     assert said in str(caught.value)
 
 
 def test_invalid_utf8(tmp_path: Path) -> None:
     (tmp_path / "momlint.toml").write_bytes(b"select = ['\xff']")
     with pytest.raises(UsageError, match="not UTF-8"):
-        config.find(str(tmp_path))
+        settings.find(str(tmp_path))
 
 
 def test_the_command_line_overrides_the_configuration(run: Run, folder: Path) -> None:
@@ -281,7 +281,7 @@ def test_invalid_version_severity_and_baseline(run: Run, folder: Path, text: str
 def test_show(run: Run, folder: Path) -> None:
     defaults = run("config", "show")
     assert defaults.code == 0
-    assert [line.split()[0] for line in defaults.out.splitlines()] == list(config.KEYS)
+    assert [line.split()[0] for line in defaults.out.splitlines()] == list(settings.KEYS)
     assert all(line.endswith("  default") for line in defaults.out.splitlines())
     Path("momlint.toml").write_text(FULL)
     shown = {
@@ -327,7 +327,7 @@ def test_the_schema_agrees_with_the_reader(tmp_path: Path, run: Run, text: str) 
     jsonschema.Draft202012Validator.check_schema(schema)
     (tmp_path / "momlint.toml").write_text(text)
     try:
-        config.find(str(tmp_path))
+        settings.find(str(tmp_path))
     except UsageError:
         read = False
     else:

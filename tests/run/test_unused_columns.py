@@ -7,7 +7,7 @@ from random import Random
 
 import pytest
 
-from momlint.lint import Options
+from momlint.checking import Options
 from momlint.tools.studio.session import StudioSession
 from tests.installation.hook_projects import commit, repository
 from tests.support.budget import seeds

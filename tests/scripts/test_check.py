@@ -73,9 +73,9 @@ def test_a_failed_stage_fails_the_run_but_stops_no_other(check, failing, stage):
 
 @pytest.mark.parametrize("stage", ["fast", "slow", "brokers", "release"])
 def test_a_stage_runs_alone_and_passes_its_arguments_to_pytest(check, stage):
-    ran = check(stage, "--lf", "tests/lint")
+    ran = check(stage, "--lf", "tests/checking")
     (command,) = re.findall(r"(?m)^pytest .*", ran.stdout)
-    assert command.endswith(" --lf tests/lint")
+    assert command.endswith(" --lf tests/checking")
     assert results_of(ran) == {stage: "passed"}
 
 

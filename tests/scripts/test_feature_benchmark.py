@@ -4,11 +4,11 @@ import pytest
 
 import momlint
 from bench.topologies.bench_features import EXEMPT_KEYS, FEATURES, FLEETS, fleet_with, save
-from momlint.analysers.bridged.failure_search import suspects
 from momlint.model.topology.model import TopicEntry
 from momlint.model.topology.sections.failures_model import FailuresEntry, TolerateEntry
 from momlint.model.topology.sections.link_model import ChoiceEntry, FilterEntry, LinkEntry
 from momlint.model.topology.sections.protocol_keys import BRIDGED_KEYS, ROUTED_KEYS
+from momlint.prove.bridged.failures import suspects
 
 MODELS = {
     "links": LinkEntry,

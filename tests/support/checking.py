@@ -5,13 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 
 from momlint.base.read_cache import caching
+from momlint.checking import Options, lint_units
+from momlint.checking.reading import units_of
 from momlint.findings import Report
-from momlint.lint import Options, lint_units
 from momlint.run.workers import Serial, ShardLimits
 from momlint.run.workers.check import LARGE_SECONDS, check_units, read_on_workers
-from momlint.run.workers.shards import DIVIDE_FROM_SECONDS
-from momlint.run.workers.work import Fetch, Runner
-from momlint.units.listing import units_of
+from momlint.run.workers.work import DIVIDE_FROM_SECONDS, Fetch, Runner
 
 
 def lint_files(

@@ -8,15 +8,15 @@ from pkgutil import resolve_name
 
 import pytest
 
-from momlint.analysers.bridged.propagation.outcomes import Outcomes
+from momlint.prove.bridged.loops.search import Outcomes
 from tests.support.reductions import THRESHOLDS, short_name
 
 #: The functions that apply a reduction, unless they return None. Passing its threshold is not enough.
 FUNCTIONS = [
-    "momlint.analysers.routed.cases.cuts:_grow",
-    "momlint.analysers.routed.second_opinion:_derives_together",
-    "momlint.analysers.routed.specs.tolerated:ToleratedSearch._cut_routes",
-    "momlint.lint.trials.narrowing:Narrowing.outcome",
+    "momlint.prove.routed.cases:_grow",
+    "momlint.rules.routed.proof:_derives_together",
+    "momlint.prove.routed.specifications.tolerated:ToleratedSearch._cut_routes",
+    "momlint.checking.advice.trials:Narrowing.outcome",
 ]
 #: The counts of the current block.
 _COUNTS: Counter[str] = Counter()

@@ -12,8 +12,8 @@ from unittest import mock
 import yaml
 
 import momlint
-from momlint.analysers.interface import Request
 from momlint.model.topology.load import LoadedTopology
+from momlint.prove.interface import Request
 
 
 def topology_in(module: ModuleType) -> dict[str, Any]:

@@ -12,9 +12,9 @@ from itertools import combinations, product
 
 import networkx as nx
 
-from momlint.analysers.routed.cases.cuts import CutFinder, CutQuery
-from momlint.analysers.routed.overlay.elements import Elements, connected_pairs
-from momlint.analysers.routed.overlay.form import Overlay
+from momlint.model.routed.arcs import Elements, connected_pairs
+from momlint.model.routed.form import Overlay
+from momlint.prove.routed.cases import CutFinder, CutQuery
 from tests.support.strategies import COSTS, L, make_overlay
 
 Pair = tuple[int, int]

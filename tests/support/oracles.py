@@ -10,8 +10,8 @@ from collections.abc import Iterable, Iterator
 from fractions import Fraction
 from typing import Literal, NamedTuple
 
-from momlint.analysers.routed.overlay.form import Overlay
-from momlint.analysers.routed.questions.question import RoutingQuery
+from momlint.model.routed.form import Overlay
+from momlint.model.routed.questions import RoutingQuery
 
 End = Literal["arrived", "stopped", "looped"]
 

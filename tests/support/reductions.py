@@ -11,7 +11,7 @@ _ROUTED = "momlint.analysers.routed"
 
 def _is_half_dense(model) -> bool:
     """Let about half of the files measure their budgets in an overlay, and the others route by route."""
-    from momlint.analysers.routed.recovery.implied import implied_failures
+    from momlint.prove.routed.recovery.colours import implied_failures
 
     return len(model.arcs_of_link) % 2 == 0 and not implied_failures(model.topology).beyond
 
@@ -49,8 +49,8 @@ THRESHOLDS = {
     f"{_BRIDGED}.search.following._FEW": 0,
     f"{_BRIDGED}.search.scope.FEW": 0,
     f"{_BRIDGED}.specifications.paths.STAND_IN_FROM": 0,
-    "momlint.lint.trials.narrowing.NARROW_FROM": 0,
-    "momlint.lint.trials.narrowing.NARROW_SHARE": 1,
+    "momlint.checking.advice.trials.NARROW_FROM": 0,
+    "momlint.checking.advice.trials.NARROW_SHARE": 1,
     f"{_ROUTED}.analyser.MANY_BROKERS": 0,
     f"{_ROUTED}.budgets.search.has_dense_routes": _is_half_dense,
     f"{_ROUTED}.cases.cuts.ROUTES_PER_BROKER": 0,

@@ -25,11 +25,11 @@ from unittest.mock import patch
 
 from bench.accuracy.renames.replay import check_out
 from bench.accuracy.replay_changes import git, in_temporary_clone
+from momlint.checking import FileResult
 from momlint.deployments.changes.renames.check import RenameCheck
 from momlint.findings import OWN_FAULT
-from momlint.lint import FileResult
-from momlint.run.arguments import Arguments
 from momlint.run.checking import Run
+from momlint.run.options import Arguments
 
 
 def checked() -> tuple[str, float]:

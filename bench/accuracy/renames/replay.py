@@ -21,19 +21,16 @@ from bench.accuracy.replay_changes import git, in_temporary_clone
 from momlint.base.access import MAX_MEGABYTES, MEGABYTE
 from momlint.base.errors import UsageError
 from momlint.base.old_files import is_old, old_name, plain_name
+from momlint.checking.base_revision import text_of
 from momlint.deployments.changes.renames.check import RenameCheck
 from momlint.deployments.changes.renames.files import is_scanned
 from momlint.deployments.changes.renames.mentions import replacements_in
 from momlint.findings import Finding
-from momlint.revisions.base_copy import text_of
-from momlint.revisions.edited_files import edited_files
-from momlint.revisions.git import SUBMODULE, GitRepository, TreeEntry
-from momlint.revisions.moves import moved_files
-from momlint.revisions.revision import blob_reader
-from momlint.run.arguments import Arguments
 from momlint.run.checking import Run
-from momlint.run.options import comparison_arguments_of
+from momlint.run.options import Arguments, comparison_arguments_of
 from momlint.source.decoding import Text, decode
+from momlint.source.revisions.git import SUBMODULE, GitRepository, TreeEntry, blob_reader, edited_files
+from momlint.source.revisions.hunks import moved_files
 
 MAX_BYTES = MAX_MEGABYTES * MEGABYTE
 ReadBlob = Callable[[TreeEntry], bytes]

@@ -16,9 +16,8 @@ from momlint.cli.console import Progress, complain, refuse_input
 from momlint.cli.output_files import FileKind, require_replaceable
 from momlint.cli.outputs import note_printer
 from momlint.findings.baseline import of_findings, written
-from momlint.run.arguments import Arguments
 from momlint.run.checking import all_findings, baseline_run
-from momlint.run.options import baseline_path, config_of
+from momlint.run.options import Arguments, baseline_path, config_of
 
 _DEFAULT_FILE = "momlint-baseline.json"
 

@@ -26,18 +26,17 @@ from momlint.cli.outputs import (
 )
 from momlint.findings import OWN_FAULT, Severity
 from momlint.readers.inputs.discovery import discover
-from momlint.run.arguments import Arguments, paths_of
 from momlint.run.checking import Run
-from momlint.run.options import baseline_path, config_of, policies_of, require_no_file
+from momlint.run.options import Arguments, baseline_path, config_of, paths_of, policies_of, require_no_file
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from momlint.analysers.custom_rules.form import CustomRule
     from momlint.cli.checking.hook import SettingsScope
     from momlint.findings import Finding, Report
+    from momlint.model.custom_rules.form import CustomRule
     from momlint.run.cache.results import RunCache
-    from momlint.run.config import FailOnName, FormatName
+    from momlint.run.settings import FailOnName, FormatName
 
 
 #: The code of an undecided check, which has its own exit code.
@@ -273,7 +272,7 @@ def _validate_output_paths(arguments: Arguments) -> list[tuple[FormatName, str]]
 
 def _lint(run: Run, fail_on: FailOnName, progress: Callable[[str], None]) -> Report:
     """Return the report of a run, with the verdict that ``--fail-on`` gives it."""
-    from momlint.lint.verdict import as_reported
+    from momlint.checking.verdict import as_reported
 
     report = run.check(lambda: read_stdin(run.options.max_bytes), progress)
     if _is_hook(run.arguments):
@@ -287,7 +286,7 @@ def _lint(run: Run, fail_on: FailOnName, progress: Callable[[str], None]) -> Rep
 
 
 def _is_unproved(report: Report) -> bool:
-    from momlint.lint.verdict import fails_strict_run
+    from momlint.checking.verdict import fails_strict_run
 
     return not report.summary.complete or fails_strict_run(report.verdict, report.proof)
 

@@ -14,8 +14,8 @@ from momlint.cli.console import Progress, complain, read_stdin, write
 from momlint.cli.outputs import note_printer
 from momlint.findings import OWN_FAULT, Severity
 from momlint.readers.inputs.discovery import discover
-from momlint.run.arguments import Arguments
 from momlint.run.checking import Run
+from momlint.run.options import Arguments
 
 if TYPE_CHECKING:
     from momlint.findings import Finding

@@ -16,11 +16,11 @@ from momlint.base.access import CONFIGURATIONS, MAX_MEGABYTES, MEGABYTE, Access
 from momlint.base.drives import relative_path
 from momlint.base.errors import UsageError
 from momlint.base.read_cache import real_path
-from momlint.run import config
+from momlint.run import settings as config
 from momlint.run.options import exclusion
 
 if TYPE_CHECKING:
-    from momlint.run.arguments import Arguments
+    from momlint.run.options import Arguments
 
 #: A renamed file counts as deleted, because other files may refer to its old name.
 _LIST_DELETED = ("diff", "--name-only", "--no-renames", "--diff-filter=D")
@@ -67,8 +67,7 @@ def with_compared_range(arguments: Arguments, note: Callable[[str], None]) -> Ar
 
 
 def _is_unchanged(base: str) -> bool:
-    from momlint.revisions.edited_files import edited_files
-    from momlint.revisions.git import GitRepository
+    from momlint.source.revisions.git import GitRepository, edited_files
 
     if _run_git("diff-index", "--cached", "--quiet", "--end-of-options", base, "--").returncode:
         return False

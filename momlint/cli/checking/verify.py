@@ -14,10 +14,10 @@ from momlint.cli.console import write
 from momlint.findings.verdict import Standing
 
 if TYPE_CHECKING:
-    from momlint.analysers.bridged.model.form import BridgedNetwork
-    from momlint.analysers.routed.certificate.form import ProvedCounts
-    from momlint.lint.certificate_files.routed import VerifiedRecord
+    from momlint.checking.certificates.routed import VerifiedRecord
+    from momlint.model.bridged.form import BridgedNetwork
     from momlint.model.opened import Opened
+    from momlint.prove.certificates.routed.form import ProvedCounts
 
 #: The solver's resource limit per property. Unlike a timeout, it gives the same result on every machine.
 _RLIMIT: Final = 2_000_000_000
@@ -28,8 +28,8 @@ def verify(path: str) -> int:
 
     Raise `UsageError` if the file is unreadable.
     """
-    from momlint.analysers.routed.certificate.form import InvalidCertificate
-    from momlint.lint.certificate_files.routed import read_records
+    from momlint.checking.certificates.routed import read_records
+    from momlint.prove.certificates.routed.form import InvalidCertificate
 
     try:
         records = read_records(path)
@@ -51,7 +51,7 @@ def _topology_of(record: Mapping[str, Any]) -> tuple[str, str]:
 
 def _accepted(record: Mapping[str, Any], folder: str) -> list[str]:
     """Check a record and return the lines that describe what it proves. Raise `InvalidCertificate` if it is invalid."""
-    from momlint.lint.certificate_files.routed import accept
+    from momlint.checking.certificates.routed import accept
 
     if record.get("discipline") == "bridged":
         return [_of_bridges(record, folder)]
@@ -62,16 +62,16 @@ def _accepted(record: Mapping[str, Any], folder: str) -> list[str]:
 
 def _find_paths(net: BridgedNetwork) -> Mapping[str, object]:
     """Suggest the paths that a certificate of an earlier release lacks. The checker does not trust them."""
-    from momlint.lint.certificates import find_paths
+    from momlint.checking.certificates.records import find_paths
 
     return find_paths(net)
 
 
 def _of_bridges(record: Mapping[str, Any], folder: str) -> str:
     """Check a record about a bridged topology and return the line that states what it proves."""
-    from momlint.analysers.bridged.certificate.checking import Unproved
-    from momlint.analysers.routed.certificate.form import InvalidCertificate
-    from momlint.lint.certificate_files.bridged import check_record
+    from momlint.checking.certificates.bridged import check_record
+    from momlint.prove.certificates.bridged.loops import Unproved
+    from momlint.prove.certificates.routed.form import InvalidCertificate
 
     try:
         file, topology, routes, required, opened = check_record(record, folder, _find_paths)
@@ -122,9 +122,9 @@ def _refuse_broken(opened: Opened, covered: Collection[str], *, has_tolerance: b
 
     Its paths show only that the filters match.
     """
-    from momlint.analysers.routed.certificate.form import InvalidCertificate
-    from momlint.lint import Options, report_on
-    from momlint.lint.verdict import why_uncertifiable
+    from momlint.checking import Options, report_on
+    from momlint.checking.verdict import why_uncertifiable
+    from momlint.prove.certificates.routed.form import InvalidCertificate
 
     # Only the solver decides many tolerated failures.
     options = Options(engine="auto" if has_tolerance else "graph", finds_corrections=False)
@@ -135,11 +135,11 @@ def _refuse_broken(opened: Opened, covered: Collection[str], *, has_tolerance: b
 
 def _of_clients(record: Mapping[str, Any], folder: str) -> list[str]:
     """Check a record about publish/subscribe clients and return the lines that list its proved properties."""
-    from momlint.analysers.clients.certificate.record import InvalidClientProof, check_record
-    from momlint.analysers.clients.read import read
-    from momlint.analysers.routed.certificate.form import InvalidCertificate
-    from momlint.analysers.solving.limits import GaveUp, SolverLimits
-    from momlint.lint.certificate_files.routed import open_record
+    from momlint.checking.certificates.routed import open_record
+    from momlint.prove.certificates.routed.form import InvalidCertificate
+    from momlint.rules.protocols.clients.certificate import InvalidClientProof, check_record
+    from momlint.rules.protocols.clients.read import read
+    from momlint.solvers.sessions import GaveUp, SolverLimits
 
     main, loaded = open_record(record, folder)
     assert loaded.topology is not None

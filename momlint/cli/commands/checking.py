@@ -33,10 +33,10 @@ from momlint.cli.commands.options import (
 )
 from momlint.cli.commands.sharing import PLACEHOLDERS, READING, takes
 from momlint.cli.completing import words
-from momlint.run.config import FORMATS
+from momlint.run.settings import FORMATS
 
 if TYPE_CHECKING:
-    from momlint.run.arguments import Arguments
+    from momlint.run.options import Arguments
 
 
 CacheDir = Annotated[

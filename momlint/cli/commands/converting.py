@@ -20,7 +20,7 @@ from momlint.cli.commands.options import (
 from momlint.cli.commands.sharing import PLACEHOLDERS, READING, takes
 from momlint.cli.completing import words
 from momlint.cli.drafting.starters import STARTERS
-from momlint.run.reading import ReadingOptions
+from momlint.run.options import ReadingOptions
 
 
 @help_layout("product", "force", "requirements", "example", "topology", "render", "var")
@@ -59,7 +59,7 @@ def init(
     from momlint.base.errors import UsageError
     from momlint.cli.drafting.init import init as run_init
     from momlint.cli.drafting.init import manifest
-    from momlint.run.config import choice
+    from momlint.run.settings import choice
 
     if product is not None:
         if requirements or kind is not None:

@@ -15,10 +15,10 @@ from momlint.cli.commands.options import (
 )
 from momlint.cli.commands.sharing import READING, takes
 from momlint.cli.completing import words
-from momlint.run.reading import ReadingOptions
+from momlint.run.options import ReadingOptions
 
 if TYPE_CHECKING:
-    from momlint.run.arguments import Arguments
+    from momlint.run.options import Arguments
 
 
 @help_layout("diff", "safe", "select", "ignore", "exclude", "render")

@@ -30,9 +30,9 @@ def explain(
     """Explain a rule or a key, with examples."""
     import shutil
 
-    from momlint.analysers.catalogue import load_rules
     from momlint.cli.console import write
     from momlint.cli.information.explain import explain as explanation
+    from momlint.findings.catalogue import load_rules
 
     write(explanation(name, load_rules(), shutil.get_terminal_size().columns))
 
@@ -43,10 +43,10 @@ def rules(
     ] = "text",
 ) -> None:
     """List the rules."""
-    from momlint.analysers.catalogue import load_rules
     from momlint.cli.console import write
     from momlint.cli.information.explain import own_rules, table
-    from momlint.run.config import choice
+    from momlint.findings.catalogue import load_rules
+    from momlint.run.settings import choice
 
     write(table([*load_rules(), *own_rules()], choice("--format", format, ("text", "json", "markdown"))))
 

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from momlint.base.loading import load
 from momlint.cli.commands import options
-from momlint.run.reading import ReadingOptions
+from momlint.run.options import ReadingOptions
 
 #: The declaration and the default of each shared option, by its field in `Arguments`.
 _SHARED: Final[dict[str, tuple[object, object]]] = {
@@ -36,7 +36,7 @@ PLACEHOLDERS: Final = ("var", "var_file", "render", "values")
 
 
 def takes(
-    *names: str, record: str = "momlint.run.arguments:Arguments"
+    *names: str, record: str = "momlint.run.options:Arguments"
 ) -> Callable[[Callable[..., None]], Callable[..., None]]:
     """Return a decorator that adds the named shared options after a command's own.
 

@@ -19,7 +19,7 @@ from momlint.cli.commands.options import (
 )
 from momlint.cli.commands.sharing import READING, takes
 from momlint.cli.completing import words
-from momlint.run.reading import ReadingOptions
+from momlint.run.options import ReadingOptions
 
 _Paths = Annotated[
     list[str] | None,

@@ -16,7 +16,7 @@ from momlint.cli.commands.options import (
 from momlint.cli.commands.sharing import READING, takes
 
 if TYPE_CHECKING:
-    from momlint.run.arguments import Arguments
+    from momlint.run.options import Arguments
 
 
 @help_layout("output", "svg", "fail", "topology", "colour", "source", "dest", "render")

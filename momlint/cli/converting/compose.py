@@ -7,24 +7,24 @@ from dataclasses import replace
 from functools import partial
 from typing import Final
 
-from momlint.analysers.bridged.plan.design import design_of
 from momlint.base.access import reason
 from momlint.base.errors import TooLarge, UsageError
 from momlint.base.phrasing import joined, phrase
+from momlint.checking.pipeline import report_on
 from momlint.cli import exits, topologies
 from momlint.cli.console import Progress, write
 from momlint.cli.converting import compose_output
 from momlint.cli.outputs import ReportStyle, render_report
 from momlint.findings import Severity
 from momlint.findings.verdict import Status
-from momlint.lint.pipeline import report_on
 from momlint.model.facts.forwarding import PLANNED_PRODUCTS
 from momlint.model.opened import Opened, without_included
 from momlint.model.topology.load import LoadedTopology
+from momlint.plan.design import design_of
 from momlint.readers.inputs.discovery import discover
 from momlint.readers.inputs.kinds import TOPOLOGY
 from momlint.run.checking import Run
-from momlint.run.reading import ReadingOptions
+from momlint.run.options import ReadingOptions
 from momlint.tools.compose import alone
 from momlint.tools.compose.blame import blamed_line
 from momlint.tools.compose.confirming import check_files

@@ -6,7 +6,6 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import islice
 from typing import Final, NamedTuple
 
-from momlint.analysers.bridged.plan.design import Design, Refusal
 from momlint.base.errors import UsageError
 from momlint.base.escaping import printable
 from momlint.base.phrasing import counted, joined, listed
@@ -19,6 +18,7 @@ from momlint.findings.masking.lengths import before_masks, shortened_line
 from momlint.findings.settings import Setting, merged_settings
 from momlint.model.topology.load import LoadedTopology
 from momlint.model.written_files import COMPOSE_FILE, FileList
+from momlint.plan.design import Design, Refusal
 from momlint.report import snippet
 from momlint.report.entries import Names
 from momlint.report.placing import with_stated_columns

@@ -12,6 +12,8 @@ from momlint.base.access import reason
 from momlint.base.errors import UsageError
 from momlint.base.read_cache import caching
 from momlint.base.shell_words import shell_path
+from momlint.checking import report_on
+from momlint.checking.reading import open_unit
 from momlint.cli import exits, topologies
 from momlint.cli.console import complain, refuse_input, write
 from momlint.cli.converting.importing import document_name
@@ -19,16 +21,14 @@ from momlint.cli.converting.link_kinds import kind_lines
 from momlint.cli.converting.references import pinned_deployment_key
 from momlint.findings import Report
 from momlint.findings.verdict import Property, State
-from momlint.lint import report_on
 from momlint.model.network.export import design_lines
 from momlint.model.units import Deployment
 from momlint.readers.inputs.discovery.discover import STDIN
 from momlint.readers.inputs.lookup import deployments_at, named_by
 from momlint.run.checking import Run
-from momlint.run.reading import ReadingOptions
+from momlint.run.options import ReadingOptions
 from momlint.source.quoting import commented, masked_yaml_name
 from momlint.tools.flow.topology import topologies_of, unread_input
-from momlint.units.opening import open_unit
 
 _WIDTH: Final = 118
 _UNSAVED: Final = "momlint-import.yaml"

@@ -10,10 +10,8 @@ from momlint.cli import exits
 from momlint.cli.console import Progress, complain, refuse_input
 from momlint.cli.outputs import note_printer
 from momlint.readers.inputs.discovery import discover
-from momlint.run.arguments import Arguments
 from momlint.run.checking import inventory_run
-from momlint.run.options import settings_of
-from momlint.run.reading import ReadingOptions
+from momlint.run.options import Arguments, ReadingOptions, settings_of
 
 
 def inventory(
@@ -28,9 +26,9 @@ def inventory(
 ) -> int:
     """Write the inventory tables of the inputs at `paths` and return the exit code."""
     from momlint.run.workers.choose import on_spark
-    from momlint.run.workers.inventory import check_output, write_inventory
-    from momlint.run.workers.inventory_rows import TABLES
-    from momlint.run.workers.supervisor import DEADLINE, ShardLimits
+    from momlint.run.workers.pool import DEADLINE, ShardLimits
+    from momlint.tools.inventory.export import check_output, write_inventory
+    from momlint.tools.inventory.rows import TABLES
 
     if discover.STDIN in paths:
         raise UsageError("an inventory cannot read standard input; name files or folders")

@@ -20,7 +20,7 @@ from momlint.readers.inputs.discovery import discover
 from momlint.readers.inputs.kinds import classify
 from momlint.readers.inputs.opened import OpenedDeployment
 from momlint.readers.products.registry import kind_of
-from momlint.run.reading import ReadingOptions
+from momlint.run.options import ReadingOptions
 from momlint.source.quoting import masked_yaml_name
 from momlint.tools.flow.topology import OpenedTopology, topologies_of, unread_input
 
@@ -64,8 +64,8 @@ def import_files(
     selected = deployments(units, paths, topology)
     if label is not None:
         raise UsageError("--label is for graphs; these are broker configuration files")
+    from momlint.checking import Options
     from momlint.cli.converting.link_kinds import kind_lines
-    from momlint.lint import Options
     from momlint.model.network.export import topology_lines
 
     codes = {rule: code for code, rule in Options().names()}
@@ -121,7 +121,7 @@ def deployments(units: Sequence[Opened], paths: Sequence[str], name: str | None)
 
 def _problems(topology: OpenedTopology) -> list[Problem]:
     """Return the problems in the configuration and packaging files, at their real locations and with secrets masked."""
-    from momlint.analysers.catalogue import kind_of
+    from momlint.findings.catalogue import kind_of
 
     opened = topology.opened
     packaging = [

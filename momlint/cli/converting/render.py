@@ -40,11 +40,11 @@ from momlint.cli.converting.omissions import with_note, with_omissions
 from momlint.findings.masking import mask
 from momlint.model.topology.masking import masked_topology
 from momlint.model.topology.service_levels import has_service_levels
-from momlint.run import config
-from momlint.run.reading import ReadingOptions
+from momlint.run import settings
+from momlint.run.options import ReadingOptions
 
 if TYPE_CHECKING:
-    from momlint.analysers.routed.overlay.form import Overlay
+    from momlint.model.routed.form import Overlay
     from momlint.model.topology import LoadedTopology, Topology
 
 #: The output languages. ``cub`` (Cubicle) describes publish/subscribe clients.
@@ -76,9 +76,9 @@ class RenderArguments(NamedTuple):
 
 def render(arguments: RenderArguments) -> int:
     """Write the topology in the requested language and return the exit code."""
-    config.choice("--to", arguments.to, LANGUAGES)
+    settings.choice("--to", arguments.to, LANGUAGES)
     if arguments.model is not None:
-        config.choice("--model", arguments.model, MODELS)
+        settings.choice("--model", arguments.model, MODELS)
     _reject_unused_options(arguments)
     if arguments.to == "compose":
         from momlint.cli.converting.compose import render_compose
@@ -134,8 +134,8 @@ def _reject_unused_options(arguments: RenderArguments) -> None:
 
 
 def _cub(loaded: LoadedTopology) -> str:
-    from momlint.analysers.clients.cubicle import render as render_cub
-    from momlint.analysers.clients.read import read
+    from momlint.rules.protocols.clients.cubicle import render as render_cub
+    from momlint.rules.protocols.clients.read import read
 
     assert loaded.topology is not None
     clients = read(loaded).clients
@@ -146,12 +146,11 @@ def _cub(loaded: LoadedTopology) -> str:
 
 
 def _bridged(loaded: LoadedTopology, arguments: RenderArguments) -> str:
-    from momlint.analysers.bridged.loops.undeclared import suspect_links
-    from momlint.analysers.bridged.matching.patterns import TooLarge
-    from momlint.analysers.bridged.model.form import net_of
-    from momlint.analysers.bridged.specifications.encodings import render_smt2, render_smv
-    from momlint.analysers.bridged.specifications.export import MAX_STEPS
-    from momlint.analysers.bridged.specifications.reduced_export import export_of
+    from momlint.base.errors import TooLarge
+    from momlint.model.bridged.form import net_of
+    from momlint.prove.bridged.loops.causes import suspect_links
+    from momlint.prove.bridged.specifications.export import MAX_STEPS, render_smt2, render_smv
+    from momlint.tools.export.bridged import export_of
 
     assert loaded.topology is not None
     path = topologies.shown(arguments.path)
@@ -191,21 +190,21 @@ def _bridged(loaded: LoadedTopology, arguments: RenderArguments) -> str:
 def _smv(topology: Topology, arguments: RenderArguments) -> str:
     import numpy as np
 
-    from momlint.analysers.routed.export import (
+    from momlint.model.formulas.vocabulary import names_of
+    from momlint.model.routed.needs import ExemptColours
+    from momlint.prove.routed.forwarding_rules import forwarding_rules
+    from momlint.prove.routed.next_hops.build import build_overlay
+    from momlint.prove.routed.recovery.colours import with_normal_colour
+    from momlint.prove.routed.specifications.tolerated import with_planned_exemptions
+    from momlint.prove.routed.uplinks.walks import WalkSearch
+    from momlint.solvers.routed.smv import OwnSpec, render_addresses, render_overlay, render_takeover
+    from momlint.tools.export.routed import (
         colour_scenarios,
         hop_budgets,
         ties_matter,
         with_budget_failures,
         with_split_routes,
     )
-    from momlint.analysers.routed.forwarding_rules import forwarding_rules
-    from momlint.analysers.routed.overlay.build import build_overlay
-    from momlint.analysers.routed.overlay.exempt_colours import ExemptColours
-    from momlint.analysers.routed.recovery.implied import with_normal_colour
-    from momlint.analysers.routed.smv.models import OwnSpec, render_addresses, render_overlay, render_takeover
-    from momlint.analysers.routed.specs.planned import with_planned_exemptions
-    from momlint.analysers.routed.uplinks.walks import WalkSearch
-    from momlint.analysers.temporal.vocabulary import names_of
 
     topology = with_normal_colour(topology)
     names = names_of(topology)
@@ -255,8 +254,8 @@ def _smv(topology: Topology, arguments: RenderArguments) -> str:
 
 def _covered_specs(topology: Topology, model: str) -> set[str]:
     """Return ``specs`` if all specifications belong to a model."""
-    from momlint.analysers.temporal.reading import read_spec
-    from momlint.analysers.temporal.vocabulary import names_of
+    from momlint.model.formulas.reading import read_spec
+    from momlint.model.formulas.vocabulary import names_of
 
     names = names_of(topology)
     formulas = (read_spec(names, spec.text, spec.logic) for spec in topology.specs)
@@ -265,9 +264,9 @@ def _covered_specs(topology: Topology, model: str) -> set[str]:
 
 def _has_cut_route(topology: Topology, extended: Topology, overlay: Overlay) -> bool:
     """Return whether the `overlay` of an `extended` topology requires a route whose exemption the user may accept."""
-    from momlint.analysers.routed.export import has_cut_route, with_budget_failures
-    from momlint.analysers.routed.levels import level_topologies
-    from momlint.analysers.routed.overlay.build import build_overlay
+    from momlint.prove.routed.next_hops.build import build_overlay
+    from momlint.rules.routed.levels import level_topologies
+    from momlint.tools.export.routed import has_cut_route, with_budget_failures
 
     if not has_service_levels(topology):
         return has_cut_route(extended, overlay)
@@ -277,14 +276,14 @@ def _has_cut_route(topology: Topology, extended: Topology, overlay: Overlay) -> 
 
 def _covered_by_paths(topology: Topology) -> set[str]:
     """Return the requirements that a model of each message's path in each colour checks."""
-    from momlint.analysers.routed.export import has_tolerated_colours
+    from momlint.tools.export.routed import has_tolerated_colours
 
     covered = {"delivery of topics", "max_hops"}
     return covered | {"tolerate"} if has_tolerated_colours(topology) else covered
 
 
 def _smt2(topology: Topology, arguments: RenderArguments) -> str:
-    from momlint.analysers.routed.levels import level_topologies
+    from momlint.rules.routed.levels import level_topologies
 
     levels = [_scripts_of_level(level, arguments) for level in level_topologies(topology)]
     text = "(reset)\n".join(script for level in levels for script in level.scripts)
@@ -304,13 +303,13 @@ class _LevelScripts(NamedTuple):
 def _scripts_of_level(topology: Topology, arguments: RenderArguments) -> _LevelScripts:
     import numpy as np
 
-    from momlint.analysers.routed.budgets.model import BudgetModel
-    from momlint.analysers.routed.export import has_cut_route, moved_routes, unmoved_routes, with_tolerated_failures
-    from momlint.analysers.routed.overlay.build import build_overlay
-    from momlint.analysers.routed.overlay.routing import with_routes
-    from momlint.analysers.routed.recovery.implied import with_normal_colour
-    from momlint.analysers.routed.smt import render as render_smt2
-    from momlint.analysers.routed.smt.exported import derived_scripts
+    from momlint.model.routed.budgets import BudgetModel
+    from momlint.prove.routed.next_hops.build import build_overlay
+    from momlint.prove.routed.next_hops.routing import with_routes
+    from momlint.prove.routed.recovery.colours import with_normal_colour
+    from momlint.solvers.routed import render as render_smt2
+    from momlint.solvers.routed.delivery import derived_scripts
+    from momlint.tools.export.routed import has_cut_route, moved_routes, unmoved_routes, with_tolerated_failures
 
     extended = with_tolerated_failures(with_normal_colour(topology))
     overlay = build_overlay(extended, routed=())

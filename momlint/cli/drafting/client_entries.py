@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 
-from momlint.analysers.bridged.matching.patterns import TooLarge
-from momlint.analysers.bridged.suggestions.client_flows import ClientFlow, FlowEnd, client_flows
+from momlint.answers.bridged.suggestions import ClientFlow, FlowEnd, client_flows
+from momlint.base.errors import TooLarge
 from momlint.cli.console import complain
 from momlint.cli.drafting.drafts import DraftChecker, Requirements
 from momlint.cli.drafting.entries import DraftedTopic, EntryClient

@@ -9,23 +9,23 @@ from typing import NamedTuple
 
 import yaml
 
-from momlint.analysers.bridged.analyser import check_only_requirements
-from momlint.analysers.interface import Request
 from momlint.base.phrasing import fields_of
 from momlint.base.read_cache import caching
+from momlint.checking import report_on
+from momlint.checking.reading import open_unit
+from momlint.checking.requirements import without_broken_links
 from momlint.cli.drafting.entries import DraftedTopic, labelled
 from momlint.findings import Report
 from momlint.findings.baseline import Baseline
 from momlint.findings.verdict import State
-from momlint.lint import report_on
-from momlint.lint.working_links import without_broken_links
 from momlint.model.opened import Opened
 from momlint.model.topology import LoadedTopology
+from momlint.prove.interface import Request
 from momlint.readers.inputs.lookup import named_by
+from momlint.rules.bridged.analyser import check_only_requirements
 from momlint.run.checking import Run
 from momlint.source.quoting import commented, yaml_list, yaml_name
 from momlint.tools.flow.topology import OpenedTopology, topologies_of
-from momlint.units.opening import open_unit
 
 _REQUEST = Request(selects=lambda _: True, engine="graph")
 #: A name with a list of brokers.

@@ -19,7 +19,7 @@ from momlint.cli.drafting.starters import STARTERS, starter
 from momlint.cli.information.schema import schema_of
 from momlint.model.opened import Opened
 from momlint.readers.inputs.kinds import has_topology_name
-from momlint.run.reading import ReadingOptions
+from momlint.run.options import ReadingOptions
 from momlint.source.workspace import Workspace, attempt
 
 #: The JSON Schema file that is written next to the topology, for editors without ``momlint lsp``.
@@ -154,10 +154,9 @@ def manifest(kind: str, paths: Sequence[str], name: str | None, reading: Reading
 
 def _open(kind: str, paths: Sequence[str], reading: ReadingOptions) -> list[Opened]:
     """Open the deployments and topologies at `paths`. Read a named file as `kind` if its product cannot be detected."""
+    from momlint.checking.reading import open_unit, units_of
     from momlint.model.opened import gaps
     from momlint.readers.inputs.discovery.discover import kind_on_disk
-    from momlint.units.listing import units_of
-    from momlint.units.opening import open_unit
 
     run = topologies.run_of(paths, reading)
     if run.inputs.failures:

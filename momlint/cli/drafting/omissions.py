@@ -5,8 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 
-from momlint.analysers.bridged.suggestions.client_flows import ClientUse
-from momlint.analysers.bridged.suggestions.directions import direction_of, inferred_direction
+from momlint.answers.bridged.suggestions import ClientUse, direction_of, inferred_direction
 from momlint.base.globs import matching_names
 from momlint.base.phrasing import joined
 from momlint.cli.drafting.drafts import Requirements

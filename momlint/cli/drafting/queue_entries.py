@@ -11,11 +11,11 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import chain
 
 from momlint.base.phrasing import listed
+from momlint.checking.requirements import configured_network
 from momlint.cli.drafting.drafts import DraftChecker, DraftedQueue, Requirements
 from momlint.cli.drafting.entries import DraftedTopic
 from momlint.cli.drafting.stream_copies import copy_probes
 from momlint.cli.drafting.survivors import store_keys
-from momlint.lint.working_links import configured_network
 from momlint.model.facts.special_topics import DEFAULT_EXCHANGE
 from momlint.model.network.model import NodeId
 from momlint.model.network.network import Network

@@ -8,13 +8,14 @@ from collections import Counter
 from collections.abc import Collection, Sequence
 from typing import NamedTuple
 
-from momlint.analysers.bridged.matching.patterns import TooLarge
-from momlint.analysers.bridged.suggestions.current_flows import SuggestedFlow, current_flows, exact_flows
+from momlint.answers.bridged.suggestions import SuggestedFlow, current_flows, exact_flows
 from momlint.base.access import Access, reason
-from momlint.base.errors import UsageError
+from momlint.base.errors import TooLarge, UsageError
 from momlint.base.phrasing import listed
 from momlint.base.read_cache import real_path
 from momlint.base.shell_words import shell_path
+from momlint.checking.reading import open_unit
+from momlint.checking.requirements import without_broken_links
 from momlint.cli import topologies
 from momlint.cli.console import complain, refuse_input, write
 from momlint.cli.converting.references import literal, pinned_deployment_key
@@ -35,7 +36,6 @@ from momlint.findings import Report
 from momlint.findings.census import CensusEntry, WorkloadRole
 from momlint.findings.masking import mask
 from momlint.findings.verdict import State, Status
-from momlint.lint.working_links import without_broken_links
 from momlint.model.network.lowering import Lowered
 from momlint.model.network.publishing import ReservedTopics
 from momlint.model.opened import Opened
@@ -49,10 +49,9 @@ from momlint.readers.inputs.topology_files.facts import is_design
 from momlint.readers.products.mqtt.samples import SAMPLE
 from momlint.report.census import unchecked_lines
 from momlint.run.checking import Run
-from momlint.run.reading import ReadingOptions
+from momlint.run.options import ReadingOptions
 from momlint.source.placeholders import find_placeholders
 from momlint.tools.flow.topology import OpenedTopology, topologies_of, unread_input
-from momlint.units.opening import open_unit
 
 #: The key for a router network, which routes every address in the same way.
 _ANY_ADDRESS = "any-address"

@@ -9,14 +9,13 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 
-from momlint.analysers.stores.restarts import after_restart
-from momlint.analysers.stores.strength import survived_failures
 from momlint.cli.drafting.drafts import DraftChecker, Requirements
 from momlint.cli.drafting.entries import DraftedTopic
 from momlint.model.facts.special_topics import DEFAULT_EXCHANGE
 from momlint.model.facts.stores import Cluster, Store
 from momlint.model.topology import Topology
 from momlint.model.topology.resolved import QueueSubscriber
+from momlint.prove.stores.outages import after_restart, survived_failures
 
 #: Larger numbers of failures take long to check, and few teams require them.
 _MAX_FAILURES = 2

@@ -11,11 +11,11 @@ from momlint.base.variable_scopes import MARK
 from momlint.cli import exits
 from momlint.cli.console import write
 from momlint.findings.masking import mask
-from momlint.run import config
-from momlint.run.config import DEFAULTS
+from momlint.run import settings as config
+from momlint.run.settings import DEFAULTS
 
 if TYPE_CHECKING:
-    from momlint.run.config import Config
+    from momlint.run.settings import Config
 
 
 def show(path: str, named: str | None, form: str) -> int:

@@ -12,11 +12,11 @@ from momlint.base.phrasing import joined
 from momlint.findings import RENAMED_RULES
 from momlint.findings.meaning import FindingRole, LinkEffect, Meaning
 from momlint.findings.verdict import REQUIRED, STATED, Property
-from momlint.run import config
-from momlint.run.config import did_you_mean
+from momlint.run import settings
+from momlint.run.settings import did_you_mean
 
 if TYPE_CHECKING:
-    from momlint.analysers.catalogue import Rule
+    from momlint.findings.catalogue import Rule
     from momlint.model.topology.keys.reference import TopologyKey
 
 #: Lines longer than this are hard to read, however wide the terminal is.
@@ -41,7 +41,7 @@ def own_rules() -> list[Rule]:
     """Load the custom rules configured for the current folder. Raise `UsageError` if one is invalid."""
     from momlint.run.options import policies_of
 
-    return [policy.rule for policy in policies_of(config.find("."))]
+    return [policy.rule for policy in policies_of(settings.find("."))]
 
 
 def explain(name: str, rules: Sequence[Rule], width: int) -> str:

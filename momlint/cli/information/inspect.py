@@ -7,7 +7,6 @@ from collections.abc import Iterator, Sequence
 from itertools import islice
 from typing import NamedTuple
 
-from momlint.analysers.guarantees import counted_links
 from momlint.base.columns import aligned
 from momlint.base.escaping import json_printable, printable
 from momlint.base.nouns import BROKER
@@ -24,14 +23,14 @@ from momlint.findings.verdict import Standing
 from momlint.model.opened import Opened
 from momlint.model.topology import LoadedTopology
 from momlint.report.census import entry_object
-from momlint.run import config
-from momlint.run.arguments import Arguments
-from momlint.run.checking import Run
-from momlint.run.opening import open_units
+from momlint.rules.guarantees import counted_links
+from momlint.run import settings
+from momlint.run.checking import Run, open_units
+from momlint.run.options import Arguments
 from momlint.tools.flow.clients import ClientInfo, client_infos
 from momlint.tools.flow.clusters import ClusterInfo, cluster_infos
 from momlint.tools.flow.conditions import CheckedCondition, LinkConditions
-from momlint.units.overview import InputInfo, LinkInfo, Overview, overviews
+from momlint.tools.overview import InputInfo, LinkInfo, Overview, overviews
 
 VERSION = 1
 
@@ -49,7 +48,7 @@ class _Deployment(NamedTuple):
 
 def inspect(arguments: Arguments) -> int:
     """Print the brokers, links, stores, clients and inputs of each deployment, and return the exit code."""
-    form = config.choice("--format", arguments.format or "text", ("text", "json"))
+    form = settings.choice("--format", arguments.format or "text", ("text", "json"))
     run = Run(arguments, note_printer(arguments))
     opened = open_units(run, lambda: read_stdin(run.options.max_bytes), remainders=True)
     census = in_order(entry for unit in opened for entry in census_of(unit))

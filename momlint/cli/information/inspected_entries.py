@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 
-from momlint.analysers.guarantees import counted_links
 from momlint.base.columns import aligned
 from momlint.base.phrasing import counted, joined, listed
 from momlint.findings import Place
 from momlint.model.topology import LoadedTopology, Topic
 from momlint.model.topology.written_entries import WrittenEntry, server_entries, topic_label, written_entries
 from momlint.report.counts import PRODUCT_WORDS
+from momlint.rules.guarantees import counted_links
 
 _VALUES_SHOWN = 6
 #: Up to this many brokers with the fewest links are named.

@@ -14,7 +14,7 @@ from momlint.model.network.content import passage_of
 from momlint.model.network.declared import coverage_of, self_links
 from momlint.model.opened import real_location
 from momlint.report.link_coverage import OMISSIONS
-from momlint.units.overview import LinkInfo
+from momlint.tools.overview import LinkInfo
 
 if TYPE_CHECKING:
     from momlint.model.network.model import Passage

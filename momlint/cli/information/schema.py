@@ -4,18 +4,18 @@ from __future__ import annotations
 
 from typing import Any
 
-from momlint.run import config
+from momlint.run import settings
 
 KINDS = ("topology", "config", "rule", "report", "statistics", "diff", "simulation", "why", "inspect", "trace")
 
 
 def schema_of(name: str) -> dict[str, Any]:
     """Return the JSON Schema called `name`. Raise `UsageError` if the name is not in `KINDS`."""
-    match config.choice("--of", name, KINDS):
+    match settings.choice("--of", name, KINDS):
         case "config":
-            return config.json_schema()
+            return settings.json_schema()
         case "rule":
-            from momlint.analysers.custom_rules.schema import json_schema as rule_schema
+            from momlint.model.custom_rules.read import json_schema as rule_schema
 
             return rule_schema()
         case "topology":

@@ -7,11 +7,10 @@ from typing import TYPE_CHECKING
 
 from momlint.base.errors import UsageError
 from momlint.base.extras import install_advice
-from momlint.run.arguments import Arguments
-from momlint.run.options import options_of
+from momlint.run.options import Arguments, options_of
 
 if TYPE_CHECKING:
-    from momlint.lint import Options
+    from momlint.checking import Options
 
 
 def serve() -> int:

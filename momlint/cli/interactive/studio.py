@@ -9,8 +9,8 @@ from momlint.base.extras import install_advice
 from momlint.cli import exits
 from momlint.cli.console import Progress, complain, write
 from momlint.cli.outputs import note_printer
-from momlint.run.arguments import Arguments
 from momlint.run.checking import Run
+from momlint.run.options import Arguments
 
 #: The initial content of a new file.
 _START = "momlint: 1\nname: {name}\nbrokers:\n  a:\n"

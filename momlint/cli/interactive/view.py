@@ -16,9 +16,9 @@ from momlint.cli.console import Progress, complain, read_stdin, refuse_input, wr
 from momlint.cli.outputs import note_printer
 from momlint.cli.topologies import full_name, index_of, input_files
 from momlint.readers.inputs.discovery import discover
-from momlint.run.arguments import Arguments
 from momlint.run.checking import Run
-from momlint.run.config import did_you_mean
+from momlint.run.options import Arguments
+from momlint.run.settings import did_you_mean
 
 if TYPE_CHECKING:
     from momlint.model.opened import Opened
@@ -51,11 +51,11 @@ class _NamedFailure:
             return ()
         try:
             if part.bridged:
-                from momlint.analysers.bridged.answers.routes import BridgedAnswers
+                from momlint.answers.bridged.routes import BridgedAnswers
                 from momlint.cli.queries import failures
 
                 return failures.failed_names(part, BridgedAnswers(part.topology), self._names)
-            from momlint.analysers.routed.answers.routes import RoutedAnswers
+            from momlint.answers.routed.routes import RoutedAnswers
             from momlint.cli.queries import routed_failures
 
             return routed_failures.failed_names(RoutedAnswers(part.topology), self._names)

@@ -9,7 +9,7 @@ from momlint.base.columns import aligned
 from momlint.findings import span_object
 
 if TYPE_CHECKING:
-    from momlint.analysers.explanations import BrokerDelivery, ReplayedRoute
+    from momlint.answers.records import BrokerDelivery, ReplayedRoute
     from momlint.cli.queries.chains import Chain
     from momlint.tools.flow.topology import SourceLine
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from momlint.analysers.bridged.answers.backlog_sums import UNKNOWN, BacklogSum, backlog_sums
+from momlint.answers.bridged.stores import UNKNOWN, BacklogSum, backlog_sums
 from momlint.base.errors import TooLarge
 from momlint.cli.queries.answers import BridgedAnswer, table
 from momlint.cli.queries.query import FlowQuery

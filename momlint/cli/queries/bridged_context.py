@@ -5,10 +5,10 @@ from __future__ import annotations
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from momlint.analysers.bridged.answers.clients import Clients
-from momlint.analysers.bridged.answers.routes import BridgedAnswers
+from momlint.answers.bridged.clients import Clients
+from momlint.answers.bridged.routes import BridgedAnswers
+from momlint.checking.requirements import without_broken_links
 from momlint.cli.queries.failures import selected_scenario
-from momlint.lint.working_links import without_broken_links
 
 if TYPE_CHECKING:
     from momlint.cli.queries.query import FlowQuery

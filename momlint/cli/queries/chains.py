@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
-from momlint.analysers.explanations import Crossing
+from momlint.answers.records import Crossing
 from momlint.base.columns import aligned
 from momlint.base.phrasing import arrow
 from momlint.findings.verdict import Condition, Standing

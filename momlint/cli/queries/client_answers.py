@@ -9,8 +9,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from momlint.analysers.bridged.answers.clients import Clients
-from momlint.analysers.explanations import Destination, Reception, ReplayedRoute
+from momlint.answers.bridged.clients import Clients
+from momlint.answers.records import Destination, Reception, ReplayedRoute
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import arrow, counted, listed
 from momlint.cli.queries.answers import BridgedAnswer, MessageReach, line_data, table

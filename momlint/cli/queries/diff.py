@@ -30,7 +30,6 @@ from functools import cache, partial
 from pathlib import Path
 from typing import NamedTuple
 
-from momlint.analysers.registry import complete
 from momlint.base.access import reason
 from momlint.base.drives import relative_path
 from momlint.base.errors import UsageError
@@ -47,9 +46,10 @@ from momlint.model.topology import Topology as ResolvedTopology
 from momlint.readers.inputs.discovery.discover import STDIN
 from momlint.report import changes as routed_report
 from momlint.report import review as review_report
-from momlint.run import config
-from momlint.run.opening import Opener
-from momlint.run.reading import ReadingOptions
+from momlint.rules.analysers import complete
+from momlint.run import settings
+from momlint.run.checking import Opener
+from momlint.run.options import ReadingOptions
 from momlint.source.workspace import ReadTimeout
 from momlint.tools.diff.fact_lines import FactLines
 from momlint.tools.diff.fact_review import FactReview
@@ -89,7 +89,7 @@ class _Input(NamedTuple):
 
 def diff(arguments: DiffArguments) -> int:
     """Write the changes in message flow, and return the exit code."""
-    form = config.choice("--format", arguments.form, ("text", "json", "markdown"))
+    form = settings.choice("--format", arguments.form, ("text", "json", "markdown"))
     refuse_input([("--output", arguments.output)], arguments.paths)
     with Progress() as progress:
         progress("reading both versions")
@@ -106,7 +106,7 @@ def diff(arguments: DiffArguments) -> int:
         write(general[form](result), arguments.output, force=arguments.force)
     if result.breaking:
         return exits.FINDINGS
-    strict = arguments.strict or config.find(arguments.paths[-1] if arguments.paths else os.curdir).strict
+    strict = arguments.strict or settings.find(arguments.paths[-1] if arguments.paths else os.curdir).strict
     is_unproved = (comparison or result).incomplete or any(section.requirements for section in result.deployments)
     return exits.UNDECIDED if result.undecided or (strict and is_unproved) else exits.OK
 
@@ -186,7 +186,7 @@ def _open_paths(arguments: DiffArguments) -> tuple[_Input, _Input]:
 
 
 def _allows_empty(arguments: DiffArguments) -> bool:
-    return arguments.allow_empty or config.find(arguments.paths[-1] if arguments.paths else os.curdir).allow_empty
+    return arguments.allow_empty or settings.find(arguments.paths[-1] if arguments.paths else os.curdir).allow_empty
 
 
 def _may_have_effects(old: _Input, arguments: DiffArguments) -> bool:
@@ -202,7 +202,7 @@ def _with_effects(new: _Input, find: Callable[[], list[AppliedEffect]]) -> _Inpu
 
 def _open_revision(arguments: DiffArguments, ref: str) -> tuple[_Input, _Input]:
     """Open the paths in a Git revision and in the work tree. A path may be missing from one of them."""
-    from momlint.revisions.revision import copy_of
+    from momlint.source.revisions.git import copy_of
 
     paths, reading = arguments.paths or [os.curdir], arguments.reading
     if STDIN in paths:
@@ -287,7 +287,7 @@ def _compare(
         ]
         if colour not in colours:
             raise UsageError(
-                f"--scenario: the new version has no scenario `{colour}`{config.did_you_mean(colour, colours)}"
+                f"--scenario: the new version has no scenario `{colour}`{settings.did_you_mean(colour, colours)}"
             )
     before, after = [*old.missing, *unread_input(old.units, olds)], unread_input(new.units, news)
     incomplete = [*after, *(f"{gap} (old version)" for gap in before if gap not in after)]
@@ -362,6 +362,6 @@ def _unread_line_test(old: _Input, new: _Input, max_bytes: int) -> Callable[[Cha
 
 
 def _working(topology: OpenedTopology) -> ResolvedTopology:
-    from momlint.lint.working_links import without_broken_links
+    from momlint.checking.requirements import without_broken_links
 
     return without_broken_links(topology.loaded)[0]

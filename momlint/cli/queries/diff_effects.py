@@ -9,18 +9,16 @@ from functools import partial
 from pathlib import Path
 
 from momlint.base.old_files import is_old, plain_name
+from momlint.checking.base_revision import BaseCopy
+from momlint.checking.reading import files_of
+from momlint.checking.results import FileResult, add_problem
 from momlint.cli import topologies
 from momlint.deployments.changes.effects.check import ChangeEffects
 from momlint.findings import Severity
 from momlint.findings.change_records import AppliedEffect, ChangedLine
-from momlint.lint.results import FileResult, add_problem
-from momlint.revisions.base_copy import BaseCopy
-from momlint.revisions.edited_files import relative_name
-from momlint.revisions.revision import Revision
-from momlint.run.options import comparison_arguments_of
-from momlint.run.reading import ReadingOptions
+from momlint.run.options import ReadingOptions, comparison_arguments_of
+from momlint.source.revisions.git import Revision, relative_name
 from momlint.source.workspace import Workspace, attempt
-from momlint.units.listing import files_of
 
 
 def effects_between(old: str, new: str, old_files: Sequence[str], reading: ReadingOptions) -> list[AppliedEffect]:

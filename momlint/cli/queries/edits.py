@@ -4,14 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from momlint.analysers.bridged.answers.routes import BridgedAnswers
-from momlint.analysers.explanations import DeliveryCause
+from momlint.answers.bridged.routes import BridgedAnswers
+from momlint.answers.records import DeliveryCause
 from momlint.base.clock import with_timer_paused
 from momlint.base.errors import TooLarge, UsageError
+from momlint.checking.advice.corrections import Clues, Corrector, EditedInput
 from momlint.cli.queries.failures import selected_scenario
 from momlint.cli.queries.query import FlowQuery
-from momlint.lint.corrections import Corrector, EditedInput
-from momlint.lint.near_misses import Clues
 from momlint.tools.flow.topology import SourceLine, topologies_of
 
 

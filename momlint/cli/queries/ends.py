@@ -77,7 +77,7 @@ def origin_of(
 
 def _sending_part(parts: Sequence[OpenedTopology], client: str, topic: str | None) -> OpenedTopology:
     """Return the part of a network in which a client sends `topic`. Print a note if several may be meant."""
-    from momlint.analysers.bridged.answers.clients import names_topic
+    from momlint.answers.bridged.clients import names_topic
 
     sending = [part for part in parts if topic and names_topic(part.topology, hops_called(part, client), topic)]
     chosen, *others = sending or parts

@@ -6,8 +6,8 @@ from collections.abc import Iterable
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from momlint.checking import Options, report_on
 from momlint.findings.baseline import Baseline
-from momlint.lint import Options, report_on
 from momlint.source.collector import collector_paused
 from momlint.tools.flow.evaluation import Evaluation, evaluation_of
 

@@ -9,15 +9,15 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from momlint.analysers.bridged.answers.routes import BridgedAnswers
+from momlint.answers.bridged.routes import BridgedAnswers
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import joined
 from momlint.cli import topologies
 from momlint.model.topology.labels import names_by_label
 
 if TYPE_CHECKING:
-    from momlint.analysers.answers import Scenario
     from momlint.cli.queries.query import FlowQuery
+    from momlint.model.failures import Scenario
     from momlint.tools.flow.topology import OpenedTopology
 
 

@@ -8,8 +8,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import product
 from typing import NamedTuple
 
-from momlint.analysers.explanations import MessageQuery
-from momlint.analysers.registry import complete
+from momlint.answers.records import MessageQuery
 from momlint.base.errors import UsageError
 from momlint.base.escaping import json_printable, printable
 from momlint.cli import topologies
@@ -18,8 +17,9 @@ from momlint.cli.queries.ends import broker_index, end_names, hops_called, id_of
 from momlint.cli.queries.large_tables import TopicSamples
 from momlint.findings.masking import mask, mask_data
 from momlint.model.facts.clients import ClientHop
-from momlint.run import config
-from momlint.run.reading import ReadingOptions
+from momlint.rules.analysers import complete
+from momlint.run import settings
+from momlint.run.options import ReadingOptions
 from momlint.tools.flow.topology import OpenedTopology, topologies_of, unread_input
 
 _GAPS_SHOWN = 10
@@ -63,7 +63,7 @@ class FlowQuery:
     """
 
     def __init__(self, arguments: QueryArguments) -> None:
-        self._as_json = config.choice("--format", arguments.form, ("text", "json")) == "json"
+        self._as_json = settings.choice("--format", arguments.form, ("text", "json")) == "json"
         if arguments.fail and arguments.colour is not None:
             raise UsageError("--scenario and --fail both select a failure scenario; choose one")
         run = topologies.run_of(arguments.paths, arguments.reading)

@@ -12,9 +12,9 @@ from momlint.cli import topologies
 from momlint.model.topology.labels import names_by_label
 
 if TYPE_CHECKING:
-    from momlint.analysers.answers import Scenario
-    from momlint.analysers.routed.answers.routes import RoutedAnswers
+    from momlint.answers.routed.routes import RoutedAnswers
     from momlint.cli.queries.query import QueryArguments
+    from momlint.model.failures import Scenario
     from momlint.model.topology import Topology
 
 

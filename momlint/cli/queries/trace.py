@@ -10,8 +10,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from momlint.analysers.answers import Route, Walk
-from momlint.analysers.config_lines import Lines
 from momlint.base.phrasing import arrow
 from momlint.cli import exits, topologies
 from momlint.cli.console import columns
@@ -19,6 +17,8 @@ from momlint.cli.queries.query import FlowQuery, QueryArguments
 from momlint.cli.queries.routed_failures import selected_scenario
 from momlint.cli.queries.routed_parts import Distribution, choice_data
 from momlint.cli.queries.topic_paths import subscribers_of, trace_topic
+from momlint.model.failures import Route, Walk
+from momlint.rules.wording import Lines
 from momlint.tools.flow.wording import (
     describe_choices,
     describe_end,
@@ -31,7 +31,7 @@ from momlint.tools.flow.wording import (
 )
 
 if TYPE_CHECKING:
-    from momlint.analysers.routed.answers.routes import RoutedAnswers
+    from momlint.answers.routed.routes import RoutedAnswers
     from momlint.model.topology import LoadedTopology, Topology
 
 _ROW_SHOWN = 60
@@ -51,7 +51,7 @@ def trace(arguments: QueryArguments, *, is_verbose: bool = False) -> int:
         from momlint.cli.queries import bridged
 
         return bridged.trace(query, is_verbose=is_verbose)
-    from momlint.analysers.routed.answers.routes import RoutedAnswers
+    from momlint.answers.routed.routes import RoutedAnswers
 
     answers = RoutedAnswers(query.topology)
     if query.goal is None:

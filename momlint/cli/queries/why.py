@@ -19,9 +19,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from momlint.analysers.answers import ANSWER_SECONDS, Route, RouteAnswer, Scenario
-from momlint.analysers.config_lines import ConfigLine, Lines
-from momlint.analysers.explanations import Crossing
+from momlint.answers.records import Crossing
 from momlint.base.decimals import written
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import arrow, counted, joined
@@ -31,14 +29,16 @@ from momlint.cli.queries.chains import Chain, broken_conditions, chain_data, cha
 from momlint.cli.queries.query import FlowQuery, QueryArguments
 from momlint.cli.queries.routed_failures import selected_scenario
 from momlint.cli.queries.routed_parts import Distribution, choice_data, tie_data
+from momlint.model.failures import ANSWER_SECONDS, Route, RouteAnswer, Scenario
 from momlint.model.topology.takeover import split_brokers
 from momlint.report.changes import describe_overruns, overrun_object
-from momlint.run import config
+from momlint.rules.wording import ConfigLine, Lines
+from momlint.run import settings
 from momlint.tools.flow.wording import describe_choices, describe_exemption, describe_moves, describe_ties
 
 if TYPE_CHECKING:
-    from momlint.analysers.routed.answers.routes import RoutedAnswers
-    from momlint.analysers.routed.why.answers import DeliveryExplanation, Engine
+    from momlint.answers.routed.routes import RoutedAnswers
+    from momlint.answers.routed.why import DeliveryExplanation, Engine
     from momlint.model.topology import Topology
     from momlint.model.topology.resolved import Link, Topic
 
@@ -48,7 +48,7 @@ _ENGINES: tuple[Engine, ...] = ("auto", "graph", "smt")
 
 def why(arguments: QueryArguments, engine: str | None) -> int:
     """Print why a message arrives or how to fix its route. Return 0 if it arrives, or else 1."""
-    chosen_engine: Engine = config.choice("--engine", engine or "auto", _ENGINES)
+    chosen_engine: Engine = settings.choice("--engine", engine or "auto", _ENGINES)
     query = FlowQuery(arguments)
     arguments = query.arguments
     loaded, topology, start, goal = query.opened.loaded, query.topology, query.start, query.goal
@@ -70,8 +70,8 @@ def why(arguments: QueryArguments, engine: str | None) -> int:
 
 def _why_routed(query: FlowQuery, route: Route, engine: Engine) -> int:
     """Explain a route of a routed topology."""
-    from momlint.analysers.routed.answers.routes import RoutedAnswers
-    from momlint.analysers.routed.why.answers import answers_without
+    from momlint.answers.routed.routes import RoutedAnswers
+    from momlint.answers.routed.why import answers_without
 
     arguments, topology = query.arguments, query.topology
     answers = RoutedAnswers(topology)
@@ -119,8 +119,8 @@ def _with_distribution(answer: _Answer, distribution: Distribution) -> _Answer:
 
 
 def _explain(query: FlowQuery, answers: RoutedAnswers, route: Route, scenario: Scenario, engine: Engine) -> _Answer:
-    from momlint.analysers.routed.why.answers import explain, needed_by_budgets
-    from momlint.analysers.solving.limits import GaveUp
+    from momlint.answers.routed.why import explain, needed_by_budgets
+    from momlint.solvers.sessions import GaveUp
 
     loaded, topology, answer = query.opened.loaded, answers.topology, answers.of(route, scenario)
     try:

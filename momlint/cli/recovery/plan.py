@@ -22,16 +22,15 @@ from momlint.cli.output_files import FileKind, require_replaceable
 from momlint.cli.outputs import require_writable
 from momlint.cli.recovery.proof_guard import ProofGuard
 from momlint.readers.inputs.discovery import discover
-from momlint.run import config
-from momlint.run.reading import ReadingOptions
+from momlint.run import settings
+from momlint.run.options import ReadingOptions
 
 if TYPE_CHECKING:
-    from momlint.analysers.routed.overlay.super_tables import RecoveryTable
-    from momlint.analysers.routed.recovery.planning import RecoveryPlan
-    from momlint.analysers.routed.recovery.show import View
-    from momlint.analysers.routed.recovery.write import Form
     from momlint.cli.recovery.sections import PlanSections
+    from momlint.model.routed.recovery_tables import RecoveryTable
     from momlint.model.topology import LoadedTopology, Topology
+    from momlint.plan.recovery.tables import RecoveryPlan
+    from momlint.plan.recovery.write import Form, View
 
 #: The notations for a route's set of failure scenarios.
 FORMS = ("auto", "listed", "except")
@@ -69,7 +68,7 @@ def plan(arguments: PlanningArguments) -> int:
     refers to it goes to standard output or into the topology. `show` prints a table instead of the section. With
     `spark` or `jobs`, the routes go to a folder of Parquet files.
     """
-    form = config.choice("--sets", arguments.sets, FORMS)
+    form = settings.choice("--sets", arguments.sets, FORMS)
     output, ending = arguments.output, _ending(arguments.output)
     parallel = arguments.spark is not None or arguments.jobs is not None
     _check_options(arguments, ending, parallel=parallel)
@@ -77,7 +76,7 @@ def plan(arguments: PlanningArguments) -> int:
         _check_output(output, ending)
     if output is not None and ending in _PARQUET:
         # Report a missing dependency before the slow planning step.
-        from momlint.analysers.routed.recovery.write import check_parquet
+        from momlint.plan.recovery.write import check_parquet
 
         check_parquet(output)
     if arguments.in_place:
@@ -99,7 +98,7 @@ def plan(arguments: PlanningArguments) -> int:
         write(section)
         _suggest_output(section.count("{to: "), arguments)
     if view is not None:
-        from momlint.analysers.routed.recovery.show import show as tables
+        from momlint.plan.recovery.write import show as tables
 
         exact = planned.table if output is None else planned.plan.table()
         write("".join(tables(view, topology, planned.plan, exact, chosen)))
@@ -114,7 +113,7 @@ class _Planned(NamedTuple):
 
 
 def _make_plan(arguments: PlanningArguments, topology: Topology) -> _Planned:
-    from momlint.analysers.routed.recovery.planning import plan as make_plan
+    from momlint.plan.recovery.tables import plan as make_plan
 
     with Progress() as progress:
         progress(f"planning routes for {counted(len(topology.brokers), 'broker')}")
@@ -128,7 +127,7 @@ def _make_plan(arguments: PlanningArguments, topology: Topology) -> _Planned:
 
 def _uses_names(arguments: PlanningArguments, topology: Topology) -> bool:
     """Return whether new scenarios are named after their failures."""
-    from momlint.analysers.routed.recovery.colours import has_named_colours
+    from momlint.prove.routed.recovery.colours import has_named_colours
 
     return arguments.names or has_named_colours(topology)
 
@@ -136,9 +135,9 @@ def _uses_names(arguments: PlanningArguments, topology: Topology) -> bool:
 def _view(show: str | None) -> View | None:
     if show is None:
         return None
-    from momlint.analysers.routed.recovery.show import VIEWS
+    from momlint.plan.recovery.write import VIEWS
 
-    view: View = config.choice("--show", show, VIEWS)
+    view: View = settings.choice("--show", show, VIEWS)
     return view
 
 
@@ -322,8 +321,8 @@ def _section(
     is_announced: bool = True,
 ) -> PlanSections:
     """Return the sections of a plan. Also write the routes if they go to a separate file."""
-    from momlint.analysers.routed.recovery.write import write_recovery
     from momlint.cli.recovery.sections import PlanSections
+    from momlint.plan.recovery.write import write_recovery
 
     output = arguments.output
     with Progress() as progress:
@@ -354,7 +353,7 @@ def _load(path: str, arguments: PlanningArguments) -> tuple[LoadedTopology, Topo
 
 def _to_plan(loaded: LoadedTopology) -> Topology:
     """Return the topology without the obsolete colours of an earlier plan, and without their unknown names."""
-    from momlint.analysers.routed.recovery.record import with_inferred_record, without_obsolete_colours
+    from momlint.prove.routed.recovery.colours import with_inferred_record, without_obsolete_colours
 
     assert loaded.topology is not None
     sections = (checked.model.failures for checked in loaded.checked if checked.model and checked.model.failures)
@@ -380,7 +379,7 @@ def _plan_in_parallel(
     """Write the tables to a folder with Spark or worker processes, and return the section that refers to it."""
     from momlint.cli.recovery.sections import PlanSections
     from momlint.run.workers.choose import RunnerOptions, choose
-    from momlint.run.workers.planning import plan_into
+    from momlint.run.workers.recovery_jobs import plan_into
 
     output = arguments.output
     assert output is not None

@@ -12,7 +12,7 @@ from momlint.findings.verdict import Status
 
 if TYPE_CHECKING:
     from momlint.findings import Report
-    from momlint.run.reading import ReadingOptions
+    from momlint.run.options import ReadingOptions
 
 
 class ProofGuard:
@@ -42,8 +42,8 @@ class ProofGuard:
         )
 
     def _report(self, data: bytes) -> Report:
-        from momlint.run.arguments import Arguments
         from momlint.run.checking import Run
+        from momlint.run.options import Arguments
 
         # The solver only confirms what the graph engine finds.
         arguments = Arguments(["-"], engine="graph", stdin_filename=self._file, quiet=True, **self._reading._asdict())

@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
-from momlint.analysers.routed.recovery.record import record_lines
-from momlint.analysers.routed.recovery.write import colour_entries, failures_yaml, recovery_yaml
 from momlint.model.topology.spellings import SCENARIO_KEYS
+from momlint.plan.recovery.write import colour_entries, failures_yaml, recovery_yaml
+from momlint.prove.routed.recovery.colours import record_lines
 
 if TYPE_CHECKING:
-    from momlint.analysers.routed.overlay.super_tables import RecoveryTable
-    from momlint.analysers.routed.recovery.colours import PlannedColour
-    from momlint.analysers.routed.recovery.write import Form
+    from momlint.model.routed.recovery_tables import RecoveryTable
     from momlint.model.topology import LoadedTopology, Topology
+    from momlint.plan.recovery.write import Form
+    from momlint.prove.routed.recovery.colours import PlannedColour
 
 
 class PlanSections(NamedTuple):

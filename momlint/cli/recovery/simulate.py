@@ -10,17 +10,17 @@ from momlint.base.extras import install_advice
 from momlint.base.phrasing import listed
 from momlint.cli import exits, topologies
 from momlint.cli.console import Progress, coloured, columns, complain, refuse_input, write
-from momlint.run import config
-from momlint.run.reading import ReadingOptions
+from momlint.run import settings
+from momlint.run.options import ReadingOptions
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from momlint.analysers.simulation.designs import SimulatedDesign
-    from momlint.analysers.simulation.steps import Step
     from momlint.findings import Problem
     from momlint.model.topology import LoadedTopology
     from momlint.report.options import Format
+    from momlint.tools.simulation.scripts import Step
+    from momlint.tools.simulation.sites import SimulatedDesign
 
 FORMS = ("text", "json", "csv")
 MAX_RUNS = 100_000
@@ -53,7 +53,7 @@ class Arguments(NamedTuple):
 
 def simulate(arguments: Arguments) -> int:
     """Run the simulation and write its results. Return 1 if the script has errors, or else 0."""
-    config.choice("--format", arguments.form, FORMS)
+    settings.choice("--format", arguments.form, FORMS)
     if not 1 <= arguments.runs <= MAX_RUNS:
         raise UsageError(f"--runs must be from 1 to {MAX_RUNS:,}, not {arguments.runs}")
     if arguments.script is not None and arguments.failures is not None:
@@ -85,8 +85,8 @@ def check_packages() -> None:
 
 def _scripted(arguments: Arguments, script: str) -> int:
     """Run a client script under each selected delivery policy, write the results and return the exit code."""
-    from momlint.analysers.simulation.designs import POLICIES, setting_of
-    from momlint.analysers.simulation.steps import ScriptNames, read_script
+    from momlint.tools.simulation.scripts import ScriptNames, read_script
+    from momlint.tools.simulation.sites import POLICIES, setting_of
 
     loaded = _load(arguments, script, section="sites")
     setting = setting_of(loaded)
@@ -100,7 +100,7 @@ def _scripted(arguments: Arguments, script: str) -> int:
     if problems:
         return _report(arguments, script, text, problems)
     _warn(setting, steps)
-    from momlint.run.workers.simulations import many_runs
+    from momlint.tools.simulation.jobs import many_runs
 
     with Progress() as progress:
         results = many_runs(
@@ -113,10 +113,10 @@ def _scripted(arguments: Arguments, script: str) -> int:
             spark=arguments.spark,
             progress=progress,
         )
-    from momlint.analysers.simulation import reports
+    from momlint.tools.simulation import reports
 
     if arguments.plot is not None:
-        from momlint.analysers.simulation.plots import plot_deliveries
+        from momlint.tools.simulation.plots import plot_deliveries
 
         write(plot_deliveries(results), arguments.plot, force=arguments.force)
     if arguments.form == "json":
@@ -130,9 +130,9 @@ def _scripted(arguments: Arguments, script: str) -> int:
 
 def _failing(arguments: Arguments, script: str) -> int:
     """Run a failure script under each selected recovery protocol, write the results and return the exit code."""
-    from momlint.analysers.simulation.faults import read_faults
-    from momlint.analysers.simulation.overlays import topology_of
-    from momlint.analysers.simulation.recovering import PROTOCOLS
+    from momlint.tools.simulation.recovery import PROTOCOLS
+    from momlint.tools.simulation.routers import topology_of
+    from momlint.tools.simulation.scripts import read_faults
 
     protocols = arguments.protocol.split(",") if arguments.protocol is not None else list(PROTOCOLS)
     for name in protocols:
@@ -153,8 +153,8 @@ def _failing(arguments: Arguments, script: str) -> int:
         complain("momlint: note: `takeover` is not simulated, so the clients of a failed broker stay there")
     # By default, run for twice the script's length so that recovery can finish.
     until = arguments.until or (2 * faults[-1].at if faults and faults[-1].at else 100.0)
-    from momlint.analysers.simulation import recovery_reports
-    from momlint.run.workers.simulations import many_recoveries
+    from momlint.tools.simulation import recovery_reports
+    from momlint.tools.simulation.jobs import many_recoveries
 
     with Progress() as progress:
         results = many_recoveries(
@@ -169,7 +169,7 @@ def _failing(arguments: Arguments, script: str) -> int:
             progress=progress,
         )
     if arguments.plot is not None:
-        from momlint.analysers.simulation.plots import plot_recovery
+        from momlint.tools.simulation.plots import plot_recovery
 
         write(plot_recovery(results), arguments.plot, force=arguments.force)
     if arguments.form == "json":
@@ -204,9 +204,9 @@ def _text(file: str, reading: ReadingOptions) -> tuple[str, Sequence[Problem]]:
 
 def _report(arguments: Arguments, file: str, text: str, problems: Sequence[Problem]) -> int:
     """Report a script's errors in the format of ``momlint check``, and return the exit code."""
-    from momlint.analysers.simulation.lines import lines_of
-    from momlint.lint import report_of_problems
+    from momlint.checking import report_of_problems
     from momlint.report import render
+    from momlint.tools.simulation.scripts import lines_of
 
     report = report_of_problems(file, lines_of(text), problems)
     form: Format = "json" if arguments.form == "json" else "text"
@@ -220,7 +220,7 @@ def _report(arguments: Arguments, file: str, text: str, problems: Sequence[Probl
 
 def _warn(setting: SimulatedDesign, steps: Sequence[Step]) -> None:
     """Print a note if the script uses undeclared topics, which the proofs of ``momlint check`` do not cover."""
-    from momlint.analysers.simulation.steps import Publish, Subscribe
+    from momlint.tools.simulation.scripts import Publish, Subscribe
 
     declared = {client.name: client for client in setting.clients}
     undeclared: dict[str, None] = {}

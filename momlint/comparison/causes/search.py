@@ -1,25 +1,35 @@
-"""Tries the suspects of a change in order, until each new finding has a cause or the budget ends."""
+"""Tries the suspects of a change in order, until each new finding has a cause or the budget ends.
+
+Finds the names and numbers that a change replaces, and the lines that still have the old ones.
+
+A change that turns ``hub-lon`` into ``hub-london`` and ``dmz-lon`` into ``dmz-london`` renames ``lon``, in two places.
+
+Decides what each search covers: a topology file or a deployment, with the files that it reads in either revision.
+
+Ranks the hunks of a change, so that the first trials are the most likely to remove a finding.
+"""
 
 from __future__ import annotations
 
 import enum
+import posixpath
+import re
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from functools import cached_property
 from itertools import combinations
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, TypeAlias
 
 from momlint.base.spelling import differ_in_number, is_slip
-from momlint.comparison.causes.forgotten import Rename, missed_lines
-from momlint.comparison.causes.suspects import Clues, Suspect
-from momlint.comparison.proofs.route_findings import RouteFindings
-from momlint.findings import Finding
-from momlint.lint.results import FileResult
-from momlint.lint.trials.comparison import Comparison, is_fault
-from momlint.lint.trials.outcome import Outcome
-from momlint.lint.trials.running import Depth, Trials
-from momlint.revisions.changed_texts import ChangedTexts
-from momlint.revisions.hunks import Hunk, applied, parts_of
+from momlint.checking.advice.trials import Comparison, Depth, Outcome, Trials, is_fault
+from momlint.checking.base_revision import names_in
+from momlint.checking.results import FileResult
+from momlint.comparison.proofs.check import CheckedUnit, LostProofs, topology_file_of
+from momlint.comparison.proofs.routes import RouteFindings
+from momlint.findings import Finding, Severity
+from momlint.model.units import Deployment, Unit
+from momlint.source.revisions.hunks import ChangedTexts, Hunk, WordEdit, applied, parts_of, word_edits
+from momlint.source.workspace import Workspace
 
 #: The search completes this many renames. It tries this many of the missed lines of each alone.
 _MAX_RENAMES, _MAX_MISSED = 2, 3
@@ -27,6 +37,20 @@ _MAX_RENAMES, _MAX_MISSED = 2, 3
 _MAX_EXPLANATIONS: Final = 5
 #: It combines this many of the most likely suspects in pairs.
 _MAX_PAIRED: Final = 4
+
+_HYPHENATED_WORD: Final = re.compile(r"[\w-]+")
+_PART: Final = re.compile(r"[^\W_]+|.")
+#: A shorter text occurs too often by chance, so its rename includes what surrounds it.
+_SHORTEST: Final = 3
+
+#: Hunks that a trial undoes together.
+Suspect: TypeAlias = tuple[Hunk, ...]
+
+_WORD: Final = re.compile(r"\w{2,}")
+_COMMENT: Final = re.compile(r"\s*(?:$|#(?!\S*[,;/])|//|;|<!--|\{#)")
+#: What raises or lowers the rating of a hunk.
+_AT_FINDING, _AT_RELATED, _NAMED, _SLIP, _REMOVAL = 3.0, 1.0, 1.5, 2.0, 0.5
+_REPEATED, _MOVED, _ONLY_COMMENTS = -2.5, -4.0, -10.0
 
 
 class Remedy(enum.Enum):
@@ -38,6 +62,20 @@ class Remedy(enum.Enum):
     #: It has undone a part that adds required routes, brokers or services. That is probably what the change is for.
     PROMISE_LESS = enum.auto()
     UNDO_SEVERAL = enum.auto()
+
+
+class Rename(NamedTuple):
+    """A replacement, and the hunks that make it."""
+
+    old: str
+    new: str
+    hunks: tuple[Hunk, ...]
+
+    def applied(self, text: str) -> str:
+        """Return a text with the new name in place of the old one."""
+        # The new name may contain the old one.
+        names = sorted((self.old, self.new), key=len, reverse=True)
+        return _whole(*names).sub(lambda _: self.new, text)
 
 
 class Explanation(NamedTuple):
@@ -283,3 +321,184 @@ def _promises_less(trial: FileResult, run: FileResult) -> bool:
         return routes, result.proof.specifications, result.proof.services
 
     return any(after < before for after, before in zip(amounts(trial), amounts(run), strict=True))
+
+
+def _whole(*names: str) -> re.Pattern[str]:
+    return re.compile(rf"(?<![^\W_])(?:{'|'.join(map(re.escape, names))})(?![^\W_])")
+
+
+def renames_in(hunks: Iterable[Hunk], files: Sequence[str], texts: ChangedTexts) -> list[Rename]:
+    """Return the replacements of a word by one that the base lacks in all the `files`."""
+    places: dict[tuple[str, str], list[Hunk]] = defaultdict(list)
+    words: dict[tuple[str, str], set[tuple[str, str]]] = defaultdict(set)
+    former_text = "\n".join(line for file in files for line in texts.former_lines(file) if not is_comment(line))
+    for hunk in hunks:
+        if not hunk.is_one_line:
+            continue
+        line = texts.lines(hunk.file)[hunk.lines.start]
+        for edit in word_edits(hunk.text[0], line):
+            if not (_HYPHENATED_WORD.fullmatch(edit.former) and _HYPHENATED_WORD.fullmatch(line, edit.start, edit.end)):
+                continue
+            old, new = _names(edit, line)
+            written = max(new, line[edit.start : edit.end], key=len)
+            if written not in former_text or not _whole(written).search(former_text):
+                places[old, new].append(hunk)
+                words[old, new].add((edit.former, line[edit.start : edit.end]))
+    present_text = "\n".join(line for file in files for line in texts.lines(file))
+    renames = []
+    for names, edited in places.items():
+        # If the change edits only one word, and that is still in use, its part alone is not meant.
+        word, *other_words = words[names]
+        is_whole_word = not other_words and len(word[0]) > len(names[0]) and _whole(word[0]).search(present_text)
+        old, new = word if is_whole_word else names
+        renames.append(Rename(old, new, tuple(edited)))
+    return renames
+
+
+def _names(edit: WordEdit, line: str) -> tuple[str, str]:
+    """Return the part of a word that an edit replaces, and what replaces it."""
+    old, new = edit.former, line[edit.start : edit.end]
+    old_parts, new_parts = _PART.findall(old), _PART.findall(new)
+    for end in (0, -1):
+        while old_parts and new_parts and old_parts[end] == new_parts[end]:
+            del old_parts[end], new_parts[end]
+    if len("".join(old_parts)) >= _SHORTEST and new_parts:
+        return "".join(old_parts), "".join(new_parts)
+    if len(old) >= _SHORTEST:
+        return old, new
+    # For example, the last number of an address.
+    before = line[: edit.start]
+    prefix = before[len(before.rstrip("0123456789.")) :]
+    return prefix + old, prefix + new
+
+
+def missed_lines(rename: Rename, files: Sequence[str], texts: ChangedTexts) -> Iterator[Hunk]:
+    """Yield a hunk that completes the rename for each line that still has the old name."""
+    for file in files:
+        for number, line in enumerate(texts.lines(file)):
+            if rename.old in line and not is_comment(line) and (renamed := rename.applied(line)) != line:
+                yield Hunk(file, range(number, number + 1), (renamed,))
+
+
+class Subject(NamedTuple):
+    """A unit with its `result`, and with its result in the base if that was checked.
+
+    A mistake can divide a deployment, so that its topology file no longer finds it. `pieces` has the parts' results.
+    """
+
+    unit: Unit
+    result: FileResult
+    former: FileResult | None
+    files: Sequence[str]
+    pieces: Sequence[FileResult] = ()
+    lost_routes: RouteFindings | None = None
+
+    @property
+    def is_deployment(self) -> bool:
+        """Return whether it has the configuration of brokers."""
+        return bool(self.pieces) or not isinstance(self.unit, str)
+
+
+def subjects_of(
+    checked: Sequence[CheckedUnit],
+    proofs: LostProofs,
+    old_units: Sequence[Unit],
+    texts: ChangedTexts,
+    workspace: Workspace,
+) -> Iterator[Subject]:
+    """Yield the units that have a fault and read an edited file."""
+    old_deployments = [unit for unit in old_units if isinstance(unit, Deployment)]
+    for unit, result in checked:
+        if not _has_fault(result):
+            continue
+        former, files, pieces = proofs.former_results.get(id(result)), names_in(unit, workspace), []
+        former_names = {texts.former_name(file) for file in files}
+        deployed = {*former.inputs} if former else set()
+        for old in old_deployments:
+            if not former_names.isdisjoint([topology_file_of(old)] if isinstance(unit, str) else old.files):
+                deployed.update(old.files)
+        if isinstance(unit, str):
+            folders = {posixpath.dirname(file) for file in deployed}
+            nearby = deployed.union(file for file in texts.edited.added if posixpath.dirname(file) in folders)
+            for other, piece in checked:
+                if isinstance(other, Deployment) and other.described_by is None and not nearby.isdisjoint(other.files):
+                    files.update(other.files)
+                    pieces.append(piece)
+        files.update(deployed, former.sources if former else ())
+        if not texts.edited.paths.isdisjoint(files):
+            yield Subject(
+                unit, result, former, sorted(files & texts.edited.present), pieces, proofs.lost_routes.get(id(result))
+            )
+
+
+def _has_fault(result: FileResult) -> bool:
+    """Return whether a result has an error or a warning that is not disabled."""
+    return any(finding.severity is not Severity.NOTE and not finding.is_hidden for finding in result.findings)
+
+
+def is_comment(line: str) -> bool:
+    """Return whether a line looks like a comment or is empty. That only decides the order of the trials."""
+    return _COMMENT.match(line) is not None
+
+
+class Clues:
+    """The lines that some findings cite, and the words that they use."""
+
+    def __init__(self, findings: Iterable[Finding], texts: ChangedTexts) -> None:
+        self._texts = texts
+        self._own_lines: set[tuple[str, int]] = set()
+        self._related_lines: set[tuple[str, int]] = set()
+        self._words: set[str] = set()
+        for finding in findings:
+            for file, span in ((finding.file, finding.span), finding.stable_location):
+                self._own_lines.add((file, span.start.line - 1))
+            for place in (*finding.related, *finding.steps):
+                self._related_lines.add((place.file, place.span.start.line - 1))
+            names = [*finding.message.split("`")[1::2], *(finding.witness.walk if finding.witness else ())]
+            self._words.update(_WORD.findall(" ".join((*names, *map(str, finding.data.values())))))
+
+    def is_at(self, hunk: Hunk) -> bool:
+        """Return whether a finding is located in the lines of a hunk."""
+        return any((hunk.file, line) in self._own_lines for line in hunk.lines)
+
+    def rating(self, hunk: Hunk) -> float:
+        """Return a number that is higher for a more likely cause."""
+        written = self._texts.lines(hunk.file)[hunk.lines.start : hunk.lines.stop]
+        if all(map(is_comment, (*written, *hunk.text))):
+            return _ONLY_COMMENTS
+        rating = _AT_FINDING * self.is_at(hunk) + _REMOVAL * (not hunk.lines)
+        rating += _AT_RELATED * any((hunk.file, line) in self._related_lines for line in hunk.lines)
+        new_words, old_words = set(_WORD.findall(" ".join(written))), set(_WORD.findall(" ".join(hunk.text)))
+        rating += _NAMED * (not self._words.isdisjoint(new_words ^ old_words))
+        rating += _NAMED / 2 * (not self._words.isdisjoint(new_words & old_words))
+        if hunk.is_one_line:
+            rating += _SLIP * any(is_slip(word, former) for former, word in _replacements(hunk, written[0]))
+        return rating
+
+    def ranked(self, hunks: Sequence[Hunk]) -> list[Suspect]:
+        """Return the suspects among some hunks, the most likely first. Both hunks of a moved text are one suspect."""
+        by_replacements: dict[frozenset[tuple[str, str]], list[Hunk]] = defaultdict(list)
+        removals: dict[tuple[str, ...], list[Hunk]] = defaultdict(list)
+        for hunk in hunks:
+            if hunk.is_one_line:
+                line = self._texts.lines(hunk.file)[hunk.lines.start]
+                by_replacements[frozenset(_replacements(hunk, line))].append(hunk)
+            elif not hunk.lines:
+                removals[hunk.text].append(hunk)
+        # An edit that the author has made in several lines is seldom a slip.
+        repeated = {hunk for alike in by_replacements.values() if len(alike) > 1 for hunk in alike}
+        ratings: dict[Suspect, float] = {}
+        for hunk in hunks:
+            ratings[hunk,] = self.rating(hunk) + _REPEATED * (hunk in repeated)
+        for hunk in hunks:
+            written = tuple(self._texts.lines(hunk.file)[hunk.lines.start : hunk.lines.stop])
+            if not hunk.text and removals.get(written):
+                removal = removals[written].pop()
+                ratings[hunk, removal] = ratings.pop((hunk,)) + _MOVED
+                ratings[removal,] += 2 * _MOVED
+        return sorted(ratings, key=lambda suspect: -ratings[suspect])
+
+
+def _replacements(hunk: Hunk, line: str) -> list[tuple[str, str]]:
+    """Return the former and the present text of each edit in one line."""
+    return [(edit.former, line[edit.start : edit.end]) for edit in word_edits(hunk.text[0], line)]

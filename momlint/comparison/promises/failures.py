@@ -1,26 +1,114 @@
-"""Finds the failures that the routes no longer have to survive. A broker or link that is gone cannot fail."""
+"""Finds the ``durable`` entries whose acknowledged messages a change exposes to a tolerated failure.
+
+``check`` reports them as an error, so only ``diff`` lists them as a weaker promise.
+
+Finds the failures that the routes no longer have to survive. A broker or link that is gone cannot fail.
+
+Finds the clusters and entries of a design whose replicas a new version no longer checks or protects.
+
+Defines the record of a weaker promise.
+"""
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property
 from itertools import combinations, product
-from typing import TypeAlias
+from typing import Final, NamedTuple, TypeAlias
 
+from momlint.base.errors import TooLarge
 from momlint.base.phrasing import listed, phrase
-from momlint.comparison.promises.records import EntrySpan, LowerEntry, Weakening, location_of
-from momlint.model.topology import Colour, Link, LoadedTopology, Tolerate, Topic, Topology
+from momlint.findings import Place, Span
+from momlint.findings.change_records import PromiseKind
+from momlint.model.facts.designed_stores import clustering_of, stored_subject
+from momlint.model.facts.stores import Cluster, Store
+from momlint.model.topology import Colour, Link, LoadedTopology, Tolerate, Topic
 from momlint.model.topology.covered_failures import is_tolerated
 from momlint.model.topology.membership import ClusterMembership, declared_members
-from momlint.model.topology.resolved import Group
+from momlint.model.topology.resolved import Group, Topology
 from momlint.model.topology.service_levels import default_tolerate, has_service_levels, required_levels
 from momlint.model.topology.takeover import ROLES, targets_of
 from momlint.model.topology.tolerated import ToleratedCase, describe_cases
+from momlint.prove.exemptions import BrokerLosses
 
 #: Describes the cases and the keys of a ``tolerate`` that another one does not cover.
 LostParts: TypeAlias = dict[ToleratedCase | str, str]
+
+#: The remedy of a promise that has no instruction of its own.
+RESTORE: Final = "restore it"
+
+
+class _Write(NamedTuple):
+    """The failure that can take every replica of a write, for one store of the entry with some `key`."""
+
+    key: str
+    cluster: Cluster
+    store: Store
+    lost_in: str
+    stays_writable: bool
+
+
+def exposed_writes(old: LoadedTopology, new: LoadedTopology) -> Iterator[Weakening]:
+    """Yield one weaker promise for the entries that one line exposes.
+
+    A store that a failure stops has its own error. One that is only exposed to a newly tolerated failure is no weaker.
+    """
+    assert old.topology is not None
+    assert new.topology is not None
+    if not (_chooses_minimums(old.topology) and _chooses_minimums(new.topology)):
+        return
+    try:
+        before, after = _writes_of(old.topology), _writes_of(new.topology)
+    except TooLarge:
+        return  # The check of that version reports the limit.
+    safe = {(write.key, write.cluster.name): write for write in before}
+    for write in before:
+        if write.lost_in:
+            safe.pop((write.key, write.cluster.name), None)
+    exposed: dict[EntrySpan, list[_Write]] = defaultdict(list)
+    for write in after:
+        former = safe.get((write.key, write.cluster.name))
+        if former and write.lost_in and write.stays_writable and _replication(write) != _replication(former):
+            exposed[EntrySpan(*(write.store.needs_setting or write.store).location)].append(write)
+    for location, writes in exposed.items():
+        keys = [*dict.fromkeys(write.key for write in writes)]
+        first = writes[0]
+        message = phrase("writes-exposed", keys=listed(keys), cluster=first.cluster.name, failure=first.lost_in)
+        yield Weakening("lower-tolerance", message, location, f"acknowledged {keys[0]}", len(keys))
+
+
+def _writes_of(topology: Topology) -> list[_Write]:
+    """Return the result for each replicated store of a durable entry. Raises `TooLarge`."""
+    from momlint.model.bridged.form import net_of
+    from momlint.model.bridged.requirements import requirements_of
+    from momlint.prove.bridged.durability.acknowledged import acknowledged_writes, stays_writable
+    from momlint.prove.bridged.stores.routes import RouteFinder
+
+    finder = RouteFinder(net_of(topology))
+    writes = []
+    for ends, held, losing in acknowledged_writes(finder, finder.ends(requirements_of(finder.net))):
+        cluster = topology.clusters[held.cluster]
+        is_writable = losing is None or stays_writable(finder, cluster, held.store, ends.tolerate)
+        lost_in = "" if losing is None else losing.description
+        writes.append(_Write(ends.requirement.label, cluster, held.store, lost_in, is_writable))
+    return writes
+
+
+def _chooses_minimums(topology: Topology) -> bool:
+    """Return whether a durable entry may use a cluster whose writes need no majority. Only those can be lost."""
+    clusters = (cluster for cluster in topology.clusters if len(cluster.members) > 1)
+    has_topics = any(
+        "min_insync_replicas" in clustering_of(cluster.product).keys or cluster.default_topic for cluster in clusters
+    )
+    return has_topics and any(topic.durable for topic in topology.topics)
+
+
+def _replication(write: _Write) -> Hashable:
+    """Return all that decides which failures take the replicas of a write."""
+    members = tuple((member.name, member.site, member.zone) for member in write.cluster.members)
+    return write.store.copies, write.store.needs, write.store.zones, write.store.holders, members
 
 
 def link_keys(topology: Topology) -> list[Hashable]:
@@ -313,3 +401,119 @@ class FailureComparison:
         if name in self._new.section_places:
             return location_of(self._new_loaded, self._new.section_places[name])
         return location_of(self._old_loaded, self._old.section_places.get(name, self._old.place), is_old=True)
+
+
+def dropped_stores(old: LoadedTopology, new: LoadedTopology) -> Iterator[Weakening]:
+    """Yield the clusters that have become plain brokers, or else the entries that have lost their stream."""
+    assert old.topology is not None
+    assert new.topology is not None
+    if not old.origins.members or new.configuration is not None:
+        return
+    former_clusters = old.origins.members.keys() - new.origins.members.keys()
+    plain = [broker for broker in new.topology.brokers if broker.id in former_clusters]
+    if plain:
+        message = phrase("members-dropped", clusters=listed([broker.id for broker in plain]))
+        yield Weakening("dropped-requirement", message, location_of(new, plain[0].place), "cluster", len(plain))
+        return
+    unstored = []
+    for topic in new.topology.topics:
+        if old.topology.entry_stores.get(topic.name) and new.topology.entry_stores.get(topic.name) == ():
+            unstored.append(topic)
+    if unstored:
+        message = phrase("replicas-dropped", keys=listed([topic.name for topic in unstored]))
+        yield Weakening("dropped-requirement", message, location_of(new, unstored[0].place), "replicas", len(unstored))
+
+
+def exposed_streams(old: LoadedTopology, new: LoadedTopology) -> Iterator[Weakening]:
+    """Yield the JetStream streams that move into a cluster whose loss ``unprotected`` has accepted already.
+
+    The streams of one written entry share a note.
+    """
+    assert old.topology is not None
+    assert new.topology is not None
+    accepted = _unprotected(old.topology) & _unprotected(new.topology)
+    if not accepted:
+        return
+    names = [broker.id for broker in new.topology.brokers]
+    losses = BrokerLosses(new.topology)
+    losable = {name for number, name in enumerate(names) if name in accepted and losses.may_lose(number)}
+    by_entry: dict[EntrySpan, dict[str, set[str]]] = defaultdict(dict)
+    for topic in new.topology.topics:
+        before = _origins(old.topology, topic.name)
+        added = (_origins(new.topology, topic.name) - before) & losable
+        # If all publishers or all subscribers stay in such a cluster, its loss has exempted their routes before.
+        for side in (topic.publishers, topic.subscribers):
+            if len(side) == 1 and side[0] not in new.topology.takeover:
+                added.discard(names[side[0]])
+        if before and added:
+            by_entry[location_of(new, topic.place)][topic.name] = added
+    for location, streams in by_entry.items():
+        keys, clusters = [*streams], listed(sorted(set().union(*streams.values())))
+        message = phrase("stream-newly-unprotected", key=keys[0], clusters=clusters)
+        if len(keys) > 1:
+            message = phrase("streams-newly-unprotected", keys=listed(keys), clusters=clusters)
+        yield Weakening("new-exception", message, location, f"stream {keys[0]}", len(keys))
+
+
+def _unprotected(topology: Topology) -> set[str]:
+    return {cluster.name for cluster in topology.clusters if cluster.is_unprotected}
+
+
+def _origins(topology: Topology, key: str) -> set[str]:
+    """Return the brokers at which the origins of an entry may lie."""
+    stored = stored_subject(topology.entry_stores.get(key, ()))
+    return set() if stored is None else {name for origin in stored.origins for name in origin.brokers}
+
+
+class EntrySpan(NamedTuple):
+    """A written entry. It is in the old version if the new one has none for it."""
+
+    file: str
+    span: Span
+    is_old: bool = False
+
+
+class AllowedRoutes(NamedTuple):
+    """The routes of a topic or filter that ``never`` no longer forbids, by the names of brokers and clients."""
+
+    filter: str
+    is_filter: bool
+    sources: tuple[str, ...]
+    dests: tuple[str, ...]
+
+
+class Weakening(NamedTuple):
+    """One promise that is weaker or gone.
+
+    `subject` tells it from the others of its kind, even if the message differs. `size` counts what is lost.
+    """
+
+    kind: PromiseKind
+    message: str
+    location: EntrySpan
+    subject: str = ""
+    size: int = 1
+    #: The instruction that keeps the promise.
+    remedy: str = RESTORE
+    #: The routes that it no longer forbids, until `leaks` says that one of them delivers.
+    allowed: tuple[AllowedRoutes, ...] = ()
+    leaks: bool = False
+    #: False if its file is gone, so that no comment can accept it.
+    is_acceptable: bool = True
+
+
+class LowerEntry(NamedTuple):
+    """An entry of ``topics`` that no longer has to survive some `failures`.
+
+    It `follows_file` if it has no ``tolerate`` of its own in either version.
+    """
+
+    key: str
+    failures: list[str]
+    follows_file: bool
+
+
+def location_of(loaded: LoadedTopology, place: Place, *, is_old: bool = False) -> EntrySpan:
+    """Return the key of the written entry at a place."""
+    file, span, _ = loaded.locate_entry(place.key)
+    return EntrySpan(file, span, is_old)

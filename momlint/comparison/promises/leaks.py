@@ -9,11 +9,11 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import islice
 
-from momlint.analysers.bridged.answers.routes import BridgedAnswers
-from momlint.analysers.bridged.model.scenarios import MAX_FAILURES, Scenario, colours_of, tolerated
+from momlint.answers.bridged.routes import BridgedAnswers
 from momlint.base.phrasing import listed, phrase
-from momlint.comparison.promises.records import AllowedRoutes, Weakening
-from momlint.lint.working_links import without_broken_links
+from momlint.checking.requirements import without_broken_links
+from momlint.comparison.promises.failures import AllowedRoutes, Weakening
+from momlint.model.bridged.scenarios import MAX_FAILURES, Scenario, colours_of, tolerated
 from momlint.model.topology import LoadedTopology, Topic, Topology
 from momlint.model.topology.forbidden import ForbiddenBrokers
 from momlint.model.topology.resolved_clients import ClientEnd

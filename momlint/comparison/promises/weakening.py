@@ -1,21 +1,52 @@
-"""Lists the promises of a topology that its successors weaken."""
+"""Lists the promises of a topology that its successors weaken.
+
+Finds the specifications that a new version drops, or replaces with a formula that may require less.
+
+An old formula is kept if the new ones imply it by their structure. The layout, the order of ``&`` and ``|``, and a
+further or narrower condition therefore make no difference. The test is sound, but it misses other equivalences.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from functools import lru_cache
+from typing import Final, NamedTuple
 
-from momlint.analysers.catalogue import rule_names, selector_named
 from momlint.base.phrasing import listed, phrase
-from momlint.comparison.promises.duplicates import allowed_duplicates
-from momlint.comparison.promises.failures import FailureComparison
-from momlint.comparison.promises.records import EntrySpan, LowerEntry, Weakening, location_of
-from momlint.comparison.promises.routes import RouteComparison
-from momlint.comparison.promises.specs import weaker_specs
-from momlint.comparison.promises.stores import dropped_stores, exposed_streams
+from momlint.comparison.promises.failures import (
+    EntrySpan,
+    FailureComparison,
+    LowerEntry,
+    Weakening,
+    dropped_stores,
+    exposed_streams,
+    location_of,
+)
+from momlint.comparison.promises.routes import RouteComparison, allowed_duplicates
 from momlint.comparison.renames import Renames
+from momlint.findings.catalogue import rule_names, selector_named
+from momlint.model.formulas.syntax import Binary, ConstantNode, FormulaError, NameNode, Node, SetNode, Unary, parse
 from momlint.model.topology import LoadedTopology
 from momlint.model.topology.covering import covers
 from momlint.model.topology.places.entry_places import ignored_code_place
+from momlint.model.topology.resolved import Spec
+
+#: Longer formulas are only compared as texts, which limits the depth of the recursion.
+_MAX_CHARACTERS: Final = 500
+#: The temporal operators that each one implies, beside itself.
+_WEAKER: Final = {
+    "AG": ("EG", "AF", "EF", "AX", "EX"),
+    "EG": ("EF", "EX"),
+    "AX": ("EX", "AF", "EF"),
+    "EX": ("EF",),
+    "AF": ("EF",),
+    "G": ("F", "X"),
+    "X": ("F",),
+    "AU": ("EU",),
+}
+_VARIABLES: Final = frozenset({"src", "dest", "loc", "colour", "topic"})
+#: These operators are not monotonic in their operands.
+_EXACT: Final = frozenset({"name", "=", "<->", "xor", "xnor"})
 
 
 def weaker_promises(old: LoadedTopology, successors: Sequence[LoadedTopology]) -> Iterator[Weakening]:
@@ -105,3 +136,110 @@ def _suppressions(loaded: LoadedTopology) -> dict[str, dict[EntrySpan, str]]:
             text = source.lines[location.span.start.line - 1].strip()
             by_selector.setdefault(selector_named(code), {})[location] = text
     return by_selector
+
+
+class _Term(NamedTuple):
+    """A formula without its layout, ``->``, ``!=`` or ``in``. TRUE is an empty ``&``, and FALSE an empty ``|``."""
+
+    operator: str
+    operands: tuple[_Term, ...] = ()
+    name: str = ""
+
+    def mentions(self, name: str) -> bool:
+        return self.name == name or any(operand.mentions(name) for operand in self.operands)
+
+
+def weaker_specs(old: LoadedTopology, new: LoadedTopology, renames: Renames) -> Iterator[Weakening]:
+    """Yield each specification that the new ones do not imply."""
+    assert old.topology is not None
+    assert new.topology is not None
+    kept = new.topology.specs
+    has_error = any(len(spec.text) <= _MAX_CHARACTERS and _parsed(spec, spec.text) is None for spec in kept)
+    for spec in old.topology.specs:
+        if any(_follows(spec, text, kept) for text in dict.fromkeys((spec.text, renames.in_text(spec.text)))):
+            continue
+        name = spec.name or spec.text
+        namesake = next((other for other in kept if spec.name and other.name == spec.name), None)
+        location = location_of(new, namesake.place) if namesake else location_of(old, spec.place, is_old=True)
+        if namesake is None and len(kept) < len(old.topology.specs):
+            yield Weakening("dropped-requirement", phrase("spec-dropped", name=name), location, subject=name)
+        elif not has_error:
+            yield Weakening("changed-requirement", phrase("spec-changed", name=name), location, subject=name)
+
+
+def _follows(spec: Spec, text: str, kept: Sequence[Spec]) -> bool:
+    """Return whether the `kept` specifications imply a version of an old formula."""
+    if any(other.logic == spec.logic and other.text == text for other in kept):
+        return True
+    required = _parsed(spec, text)
+    if required is None:
+        return False
+    stated = []
+    for other in kept:
+        term = _parsed(other, other.text) if other.logic == spec.logic else None
+        # A formula that mentions `topic` applies only to the routes of topics.
+        if term is not None and term.mentions("topic") <= required.mentions("topic"):
+            stated.append(term)
+    return _implies(_joined("&", stated), required)
+
+
+def _parsed(spec: Spec, text: str) -> _Term | None:
+    if len(text) > _MAX_CHARACTERS:
+        return None
+    try:
+        return _term(parse(text, spec.logic))
+    except FormulaError:
+        return None  # The check reports it.
+
+
+def _term(node: Node) -> _Term:
+    match node:
+        case NameNode():
+            return _Term("name", name=f'"{node.text}"' if node.quoted and node.text in _VARIABLES else node.text)
+        case ConstantNode():
+            return _Term("&" if node.value else "|")
+        case SetNode():
+            return _joined("|", [*map(_term, node.items)])
+        case Unary():
+            return _Term(node.operator, (_term(node.operand),))
+        case Binary():
+            return _binary(node.operator, _term(node.left), _term(node.right))
+
+
+def _binary(operator: str, left: _Term, right: _Term) -> _Term:
+    if operator in ("&", "|"):
+        return _joined(operator, [left, right])
+    if operator == "->":
+        return _joined("|", [_Term("!", (left,)), right])
+    if operator == "!=":
+        return _Term("!", (_binary("=", left, right),))
+    if operator == "in":
+        values = right.operands if right.operator == "|" else (right,)
+        return _joined("|", [_binary("=", left, value) for value in values])
+    return _Term(operator, tuple(sorted((left, right))) if operator in _EXACT else (left, right))
+
+
+def _joined(operator: str, terms: Sequence[_Term]) -> _Term:
+    operands: set[_Term] = set()
+    for term in terms:
+        operands.update(term.operands if term.operator == operator else (term,))
+    return operands.pop() if len(operands) == 1 else _Term(operator, tuple(sorted(operands)))
+
+
+@lru_cache(maxsize=100_000)
+def _implies(stated: _Term, required: _Term) -> bool:
+    if stated == required:
+        return True
+    if required.operator == "&":
+        return all(_implies(stated, operand) for operand in required.operands)
+    if stated.operator == "|":
+        return all(_implies(operand, required) for operand in stated.operands)
+    if stated.operator == "&" and any(_implies(operand, required) for operand in stated.operands):
+        return True
+    if required.operator == "|":
+        return any(_implies(stated, operand) for operand in required.operands)
+    if required.operator in _EXACT or required.operator not in (stated.operator, *_WEAKER.get(stated.operator, ())):
+        return False
+    if required.operator == "!":
+        return _implies(required.operands[0], stated.operands[0])
+    return all(map(_implies, stated.operands, required.operands))

@@ -1,36 +1,57 @@
-"""Makes errors of the findings that withhold a proof of the base. MOM858 reports a loss that has no finding."""
+"""Makes errors of the findings that withhold a proof of the base. MOM858 reports a loss that has no finding.
+
+Decides which gaps lie in a broker, link or file that the proof of the base used.
+
+Any gap withholds a proof, because unread input may add a link. But a change may add an unrelated chart or an unread
+service without failing.
+
+Checks a topology file of the base revision, with its own deployment and its own settings.
+
+Marks the settings that the base did not need. The operator must apply them with the change.
+"""
 
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import cache, cached_property, partial
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import phrase
-from momlint.comparison.opened_files import OpenedFiles
-from momlint.comparison.proofs.former import FormerProof, FormerProofs, predecessor, topology_file_of
-from momlint.comparison.proofs.gaps import GapsInProof
-from momlint.comparison.proofs.losses import PROOF_LOST, Losses, losses_between, may_have_lost
-from momlint.findings import Finding, Problem, Severity
+from momlint.checking.analysing import open_input
+from momlint.checking.base_revision import BaseCopy, names_in
+from momlint.checking.merging import reported_alone, verdict_alone
+from momlint.checking.options import Options
+from momlint.checking.pipeline import ALONE, analyse_and_adjust
+from momlint.checking.reading import units_of
+from momlint.checking.results import FileResult, add_problem, guarded
+from momlint.checking.suppressions import configured_severity, selectors_of
+from momlint.checking.verdict import enforced_severities
+from momlint.comparison.proofs.routes import PROOF_LOST, Losses, losses_between, may_have_lost
+from momlint.comparison.versions import OpenedFiles
+from momlint.findings import Finding, Problem, Severity, Span
+from momlint.findings.census import WorkloadOutcome
 from momlint.findings.locations import FILE_START
+from momlint.findings.meaning import FindingRole
 from momlint.findings.root_causes import LostProof
-from momlint.findings.settings import Setting
-from momlint.findings.verdict import Evidence, State, Verdict
-from momlint.lint.enforcement import enforced_severities
-from momlint.lint.merging import reported_alone, verdict_alone
-from momlint.lint.options import Options
-from momlint.lint.results import FileResult, add_problem
-from momlint.lint.selection import configured_severity, selectors_of
-from momlint.model.units import Unit
-from momlint.revisions.affected import names_in
-from momlint.revisions.changed_texts import ChangedTexts
-from momlint.revisions.edited_files import relative_name
+from momlint.findings.settings import Setting, SettingScope
+from momlint.findings.verdict import Evidence, State, Status, Verdict
+from momlint.model.opened import Opened, real_location
+from momlint.model.units import Deployment, Unit, first_file
+from momlint.readers.inputs.kinds import TOPOLOGY
+from momlint.source.revisions.git import relative_name
+from momlint.source.revisions.hunks import ChangedTexts
 
 if TYPE_CHECKING:
-    from momlint.comparison.proofs.route_findings import RouteFindings
+    from momlint.checking.advice.trials import Narrowing
+    from momlint.comparison.proofs.routes import RouteFindings
     from momlint.comparison.versions import FileVersions
+
+
+_FULLY_READ = (WorkloadOutcome.CHECKED, WorkloadOutcome.EXTERNAL)
 
 
 class CheckedUnit(NamedTuple):
@@ -114,8 +135,6 @@ class LostProofs:
 
     def _mark_new_settings(self, unit: Unit, result: FileResult, former_file: str | None) -> None:
         """Compare the settings of a proof with those of the base. A new file needed none there."""
-        from momlint.comparison.proofs.new_settings import with_new_marked
-
         former_settings: frozenset[Setting] = frozenset()
         if former_file is not None:
             former_unit = self._edited_predecessor(unit, former_file)
@@ -163,14 +182,14 @@ class LostProofs:
         opened = self._files.known(unit)
         if opened is None or result.rows_by_class:
             return None
-        from momlint.lint.trials.narrowing import narrowing_of
+        from momlint.checking.advice.trials import narrowing_of
 
         narrowing = narrowing_of(result, opened, self._options)
         former = None if narrowing is None else self._formers().checked_in_part(former_unit, narrowing)
         return former if former is not None and self._has_new_error(result, former) else None
 
     def _has_new_error(self, result: FileResult, former: FormerProof) -> bool:
-        from momlint.lint.trials.comparison import Comparison
+        from momlint.checking.advice.trials import Comparison
 
         # One duplicate or doubt can stand for old and new routes, so only the comparison of routes tells them apart.
         certain = (finding for finding in reported_alone(result, self._options) if not finding.is_enforced)
@@ -179,8 +198,7 @@ class LostProofs:
 
     def _report_routes(self, checked: CheckedUnit, former: FormerProof, gaps: Sequence[Problem]) -> None:
         # These are slow to import, and the hook seldom needs them.
-        from momlint.comparison.proofs.route_findings import RouteFindings
-        from momlint.comparison.proofs.routes import Version, may_lose_routes, may_repeat_messages
+        from momlint.comparison.proofs.routes import RouteFindings, Version, may_lose_routes, may_repeat_messages
 
         unit, result = checked
         if not (may_lose_routes(result) or may_repeat_messages(result)):
@@ -272,3 +290,216 @@ def _problem_of(losses: Losses, checked: CheckedUnit, gaps: Sequence[Problem]) -
         why, help_ = gaps[0].message, gaps[0].help
     message = phrase("proof-lost", subject=losses.subject, why=why)
     return Problem(PROOF_LOST, span, message, help_, file=file, label="no longer proved")
+
+
+class GapsInProof:
+    """The gaps of a `unit` with its `result`. The `former` proof has read the `used_files`."""
+
+    def __init__(
+        self,
+        unit: Unit,
+        result: FileResult,
+        former: FormerProof,
+        used_files: Collection[str],
+        texts: ChangedTexts,
+        options: Options,
+    ) -> None:
+        self._unit, self._result, self._former = unit, result, former
+        self._used_files, self._texts, self._options = used_files, texts, options
+
+    def found(self) -> list[Problem]:
+        """Return the gaps that the base lacks, and that concern a part of its proof."""
+        old_gaps = {(gap.code, gap.message) for gap in self._former.result.proof.gaps}
+        new_gaps = [gap for gap in self._result.proof.gaps if (gap.code, gap.message) not in old_gaps]
+        return [gap for gap in new_gaps if isinstance(self._unit, str) or self._is_in_proof(gap)]
+
+    def _is_in_proof(self, gap: Problem) -> bool:
+        owners = self._owners.get((gap.file, gap.span), set())
+        if not owners.isdisjoint(self._former.brokers) or (not owners and self._has_less_read_workload):
+            return True
+        file = relative_name(gap.file or "")
+        if self._texts.former_name(file) not in self._used_files:
+            return False
+        additions = [hunk.lines for hunk in self._texts.hunks(file) if not hunk.text]
+        return not any(gap.span.start.line - 1 in lines for lines in additions)
+
+    @cached_property
+    def _owners(self) -> dict[tuple[str | None, Span], set[str]]:
+        """Return the ids of the brokers that have a problem at each location."""
+        opened = open_input(self._unit, self._options, ALONE)
+        owners: dict[tuple[str | None, Span], set[str]] = defaultdict(set)
+        for part in opened.joined.values():
+            for broker in part.network.brokers.values():
+                for problem in broker.problems:
+                    owners[real_location(opened, problem.file or opened.source.file, problem.span)].add(broker.id)
+        return owners
+
+    @cached_property
+    def _has_less_read_workload(self) -> bool:
+        """Return whether a broker or a client was read in full in the base, and no longer is."""
+        read = {(entry.role, entry.name) for entry in self._former.result.census if entry.outcome in _FULLY_READ}
+        less_read = {(entry.role, entry.name) for entry in self._result.census if entry.outcome not in _FULLY_READ}
+        return not read.isdisjoint(less_read)
+
+
+class FormerProof(NamedTuple):
+    """The result of a topology file in the base, and what was read, unless that has failed."""
+
+    result: FileResult
+    verdict: Verdict
+    opened: Opened | None = None
+
+    @property
+    def brokers(self) -> set[str]:
+        """Return the ids of the configured brokers."""
+        parts = self.opened.joined.values() if self.opened else ()
+        return {broker.id for part in parts for broker in part.network.brokers.values()}
+
+    @property
+    def obstacle(self) -> str:
+        """Return why the base shows nothing about the change, or an empty string."""
+        if self.verdict.status is Status.UNDECIDED:
+            return "its check is undecided"
+        unread = (finding for finding in self.result.findings if finding.meaning.role is FindingRole.UNREAD)
+        has_input_error = any(finding.severity is Severity.ERROR and not finding.is_hidden for finding in unread)
+        return "it cannot be read" if self.result.failure or has_input_error else ""
+
+
+class FormerProofs:
+    """The topology files of a base. With `has_other_settings`, the change edits the settings file."""
+
+    def __init__(self, base: BaseCopy, options: Options, files: OpenedFiles, *, has_other_settings: bool) -> None:
+        self._files = OpenedFiles() if has_other_settings else files
+        self._base, self._run_options, self._has_other_settings = base, options, has_other_settings
+        self.units = cache(self._units)
+        self._checked: dict[int, tuple[Unit, FormerProof]] = {}
+
+    @cached_property
+    def _options(self) -> Options:
+        """Return the options for the base. Raise `UsageError` if its settings are invalid."""
+        workspace = self._base.with_own_settings() if self._has_other_settings else self._base.workspace
+        return replace(
+            self._run_options,
+            base=self._base.mirrored(self._run_options.base),
+            root=workspace.root,
+            folders=workspace.folders,
+            values=workspace.values,
+            variables=workspace.variables,
+            exclude=workspace.exclude,
+            images=workspace.images,
+            sections=(),
+            finds_corrections=False,
+            finds_root_causes=False,
+        )
+
+    def _units(self, topology_file: str) -> list[Unit]:
+        """Return the topology file itself, or the deployments that it names. Raise `UsageError` as `_options` does."""
+        workspace = self._options.workspace()
+        with self._base.entered():
+            return units_of([topology_file], workspace, {topology_file: TOPOLOGY})
+
+    def files_of(self, unit: Unit) -> set[str]:
+        """Return the files that one of the `units` reads."""
+        with self._base.entered():
+            return names_in(unit, self._options.workspace())
+
+    def checked(self, unit: Unit) -> FormerProof:
+        """Check one of the `units`, or return its earlier result."""
+        if id(unit) not in self._checked:
+            self._checked[id(unit)] = unit, self._proof_of(unit)
+        return self._checked[id(unit)][1]
+
+    def _proof_of(self, unit: Unit) -> FormerProof:
+        read: list[Opened] = []
+        with self._base.entered():
+            try:
+                result = guarded(partial(self._check, unit, read), first_file(unit), self._options)
+            except UsageError as error:
+                result = FileResult(failure=str(error))
+            return FormerProof(result, verdict_alone(result, self._options), read[0] if read else None)
+
+    def checked_in_part(self, unit: Unit, narrowing: Narrowing) -> FormerProof | None:
+        """Like `checked`, but repeat only the topics that the change can affect. Return None if that is impossible.
+
+        The result has no notes, and the other requirements have their locations in the work tree.
+        """
+        from momlint.checking.advice.trials import Outcome
+
+        opened = self._files.known(unit)
+        part = None if opened is None else narrowing.part_of(opened)
+        # The claims of the base are those of the run only if `topics` is the same.
+        if opened is None or part is None or part.has_edited_topics:
+            return None
+
+        def check(version: Opened) -> Outcome:
+            return Outcome.of(analyse_and_adjust(version, replace(self._options, engine="graph")), version)
+
+        with self._base.entered():
+            outcome = narrowing.outcome(opened, check, needs_locations=True)
+            if outcome is None or not outcome.is_decided:
+                return None
+            return FormerProof(outcome.result, verdict_alone(outcome.result, self._options), opened)
+
+    def _check(self, unit: Unit, read: list[Opened]) -> FileResult:
+        opened = self._files.open(unit, self._options)
+        read.append(opened)
+        # The solver would mostly just confirm the result.
+        result = analyse_and_adjust(opened, replace(self._options, engine="graph"))
+        return analyse_and_adjust(opened, self._options) if result.summary.undecided else result
+
+
+def topology_file_of(unit: Unit) -> str | None:
+    """Return the topology file that states the requirements of a unit, if it has one."""
+    if isinstance(unit, str):
+        return unit
+    return None if unit.described_by is None or unit.is_supplement else unit.described_by.file
+
+
+def predecessor(unit: Unit, formers: Sequence[Unit]) -> Unit | None:
+    """Return the unit of the base with the same deployment. Each document of a topology file can name another."""
+    if len(formers) == 1:
+        return formers[0]
+    if isinstance(unit, str) or unit.described_by is None:
+        return None
+    deployments = [former for former in formers if isinstance(former, Deployment)]
+    namesakes = [former for former in deployments if former.name == unit.name] or deployments
+    if len(namesakes) == 1:
+        return namesakes[0]
+    for former in namesakes:
+        if former.described_by is not None and former.described_by.number == unit.described_by.number:
+            return former
+    return None
+
+
+def with_new_marked(settings: Iterable[Setting], former: Iterable[Setting]) -> frozenset[Setting]:
+    """Return the settings of the work tree. One that is new for only some of its names becomes two records."""
+    known: dict[Hashable, dict[str, set[str]]] = defaultdict(lambda: defaultdict(set))
+    for setting in former:
+        for at in setting.where.at or ("",):
+            known[_identity(setting, at)][setting.value].update(setting.where.names)
+    marked: set[Setting] = set()
+    for setting in settings:
+        for at in setting.where.at or ("",):
+            applied: set[str] = set()
+            for value, names in known[_identity(setting, at)].items():
+                if value == setting.value or (setting.is_minimum and _is_higher(value, setting.value)):
+                    applied |= names
+            marked.update(_divided(setting, at, applied))
+    return frozenset(marked)
+
+
+def _identity(setting: Setting, at: str) -> Hashable:
+    return setting.product, setting.where.kind, setting.name, at
+
+
+def _is_higher(value: str, other: str) -> bool:
+    return value.isdigit() and other.isdigit() and int(value) > int(other)
+
+
+def _divided(setting: Setting, at: str, applied: set[str]) -> Iterator[Setting]:
+    """Yield a setting at one broker for the names that have it already, and for the others."""
+    where = setting.where
+    for is_new in (False, True):
+        names = tuple(name for name in where.names if (name not in applied) == is_new)
+        if names:
+            yield setting._replace(where=SettingScope(where.kind, names, (at,) if at else ()), is_new=is_new)

@@ -15,23 +15,23 @@ from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from momlint.analysers.catalogue import selector_of
 from momlint.base.phrasing import phrase
-from momlint.comparison.proofs.losses import PROOF_LOST
+from momlint.checking.suppressions import FindingFilter, comments_on, with_severity
+from momlint.checking.verdict import enforced_severities
+from momlint.comparison.proofs.routes import PROOF_LOST
 from momlint.comparison.renames import Renames, successors_of
 from momlint.findings import Finding, Problem, Severity, Span
+from momlint.findings.catalogue import selector_of
 from momlint.findings.masking import unmasked
 from momlint.findings.meaning import FindingRole
 from momlint.findings.routes import shows_one_combination
 from momlint.findings.shown_faults import ShownFaults, faults_of
-from momlint.lint.enforcement import enforced_severities
-from momlint.lint.selection import FindingFilter, comments_on, with_severity
 
 if TYPE_CHECKING:
+    from momlint.checking.options import Options
+    from momlint.checking.results import FileResult
     from momlint.comparison.proofs.routes import Version
     from momlint.comparison.versions import FileVersions
-    from momlint.lint.options import Options
-    from momlint.lint.results import FileResult
 
 #: The keys of ``data`` that tell findings with the same routes apart. One comment at ``tolerate`` hides every failure.
 _SUBJECTS: Final = ("element", "link", "store")

@@ -6,22 +6,20 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
 from typing import TYPE_CHECKING
 
+from momlint.checking.options import Options
+from momlint.checking.results import FileResult, add_problem, guarded
 from momlint.deployments.changes.connections.check import ConnectionCheck
 from momlint.deployments.changes.renames.check import RenameCheck
 from momlint.findings import Finding, Proof
 from momlint.findings.verdict import BASE_RUNS
-from momlint.lint.failures import guarded
-from momlint.lint.options import Options
-from momlint.lint.results import FileResult, add_problem
 
 if TYPE_CHECKING:
+    from momlint.checking.base_revision import BaseCopy, ComparisonArguments
     from momlint.deployments.changes.effects.check import ChangeEffects
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.units import Unit
-    from momlint.revisions.arguments import ComparisonArguments
-    from momlint.revisions.base_copy import BaseCopy
-    from momlint.revisions.edited_files import EditedFiles
     from momlint.source.decoding import Text
+    from momlint.source.revisions.git import EditedFiles
 
 
 class DeploymentChanges:

@@ -8,6 +8,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from momlint.base.components import DisjointSets
+from momlint.checking.results import FileResult, TopologyFindings, add_problem, add_proof
 from momlint.deployments.designs.brokers import BrokerComparison
 from momlint.deployments.designs.clusters import ClusterComparison
 from momlint.deployments.designs.compose import invalid_host_names, refused_services, unmounted_scripts, unread_jobs
@@ -21,10 +22,9 @@ from momlint.deployments.designs.pinned_zones import empty_zones, misplaced_clus
 from momlint.deployments.designs.products import kafka, mosquitto, nats, rabbitmq
 from momlint.findings import Affected, Finding, Proof, Related
 from momlint.findings.verdict import WRITTEN_ONLY, AssumedDetail, Limit, Property
-from momlint.lint.results import FileResult, TopologyFindings, add_problem, add_proof
 
 if TYPE_CHECKING:
-    from momlint.lint.options import Options
+    from momlint.checking.options import Options
 
 _PRODUCTS: Final = {"kafka": kafka, "mosquitto": mosquitto, "nats": nats, "rabbitmq": rabbitmq}
 

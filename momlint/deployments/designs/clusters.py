@@ -10,11 +10,7 @@ from collections.abc import Iterator, Sequence
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from momlint.analysers.bridged.answers.entry_stores import stores_of_entries
-from momlint.analysers.bridged.model.form import net_of
-from momlint.analysers.bridged.model.required_stores import published_name
-from momlint.analysers.bridged.model.requirements import requirements_of
-from momlint.analysers.bridged.storage.route_ends import RouteFinder
+from momlint.answers.bridged.stores import stores_of_entries
 from momlint.base.compound_names import misspells
 from momlint.base.errors import TooLarge
 from momlint.base.phrasing import counted, phrase, reworded
@@ -22,10 +18,14 @@ from momlint.deployments.designs.context import DIFFERS, Difference, Sides, stor
 from momlint.deployments.designs.missing_stores import MissingStores
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.findings.verdict import Limit
+from momlint.model.bridged.form import net_of
+from momlint.model.bridged.requirements import requirements_of
+from momlint.model.bridged.stores import published_name
 from momlint.model.facts.stores import StoreSetting, replica_count
 from momlint.model.topology.covering import TopicIndex, covers
 from momlint.model.topology.resolution.designed_members import namesakes_in
 from momlint.model.written_files import KAFKA_JOB
+from momlint.prove.bridged.stores.routes import RouteFinder
 from momlint.readers.products.kafka.clustering.mirror_stores import REMOTE_TOPIC
 
 if TYPE_CHECKING:

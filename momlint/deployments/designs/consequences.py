@@ -11,21 +11,21 @@ from collections.abc import Iterable, Mapping, Sequence, Set
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from momlint.analysers.interface import FleetServices
+from momlint.checking.analysing import analyse_topologies
 from momlint.deployments.designs.context import DIFFERS, Difference, Sides
 from momlint.deployments.designs.settings import LinkSettings
 from momlint.findings import Finding, Severity
 from momlint.findings.meaning import FindingRole
 from momlint.findings.verdict import REQUIRED
-from momlint.lint.checks import analyse_topologies
 from momlint.model.opened import Opened
 from momlint.model.topology.covering import covers
 from momlint.model.topology.design import Ends, directions
 from momlint.model.topology.resolved import Link, Topic, Topology
+from momlint.prove.interface import FleetServices
 
 if TYPE_CHECKING:
-    from momlint.lint.options import Options
-    from momlint.lint.results import TopologyFindings
+    from momlint.checking.options import Options
+    from momlint.checking.results import TopologyFindings
 
 #: Several mistakes each need a check of their own. These limit the number of those checks, and of their links.
 MAX_RECHECKS: Final = 10

@@ -10,15 +10,15 @@ from functools import cached_property
 from itertools import product
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from momlint.analysers.bridged.plan import design as plan
-from momlint.analysers.catalogue import rule_name
 from momlint.base.phrasing import phrase, reason_of
 from momlint.findings import Draft, Place, Problem, RelatedDraft, Severity
+from momlint.findings.catalogue import rule_name
 from momlint.findings.meaning import LinkEffect
 from momlint.findings.verdict import Property
 from momlint.model.opened import raw_gaps, real_location
 from momlint.model.topology.design import Design, Ends
 from momlint.model.topology.load import load_alone
+from momlint.plan import design as plan
 from momlint.readers.inputs.opened import OpenedDeployment
 from momlint.readers.interface import link_design
 from momlint.source.gaps import Effect, Gap, is_bounded

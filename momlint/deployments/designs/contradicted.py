@@ -9,11 +9,11 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
-from momlint.analysers.bridged.storage.backlog_settings import CONDITION as BACKLOG_LIMITS
 from momlint.base.phrasing import phrase
 from momlint.deployments.designs.context import DIFFERS, Difference, Sides
 from momlint.findings import Draft, Finding, Severity
 from momlint.findings.settings import Setting
+from momlint.plan.backlogs import CONDITION as BACKLOG_LIMITS
 from momlint.source.template_variables import unknown_names
 
 if TYPE_CHECKING:

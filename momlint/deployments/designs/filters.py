@@ -11,18 +11,11 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import Final, NamedTuple, TypeAlias
 
-from momlint.analysers.bridged.matching.patterns import (
-    Constrained,
-    Constraint,
-    Tokens,
-    TooLarge,
-    TopicSets,
-    begins,
-    exactly,
-    whole,
-)
-from momlint.analysers.bridged.model.form import ArcFilter, net_of
-from momlint.analysers.bridged.model.prefixes import PrefixIndex, prefix_of
+from momlint.base.errors import TooLarge
+from momlint.model.bridged.filters import Tokens, begins, exactly
+from momlint.model.bridged.form import net_of
+from momlint.model.bridged.link_filters import ArcFilter, PrefixIndex, prefix_of
+from momlint.model.bridged.topic_sets import Constrained, Constraint, TopicSets, whole
 from momlint.model.facts.syntaxes import Syntax
 from momlint.model.topology.design import filters_of
 from momlint.model.topology.resolved import NOWHERE, Broker, Link, LinkFilter, Topology

@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections import defaultdict
 from functools import cached_property
 
-from momlint.analysers.bridged.model.form import net_of
-from momlint.analysers.bridged.model.requirements import requirements_of
-from momlint.analysers.bridged.storage.route_ends import RouteFinder
+from momlint.model.bridged.form import net_of
+from momlint.model.bridged.requirements import requirements_of
 from momlint.model.facts.queue_limits import QueueLimits
 from momlint.model.facts.stores import Cluster, Store
 from momlint.model.topology.covering import covers, overlap
 from momlint.model.topology.design import filters_of
 from momlint.model.topology.resolved import Link, Topology
+from momlint.prove.bridged.stores.routes import RouteFinder
 from momlint.readers.products.kafka.clustering.mirror_stores import REMOTE_TOPIC
 
 

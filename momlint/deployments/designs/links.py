@@ -10,7 +10,7 @@ from collections import defaultdict
 from collections.abc import Hashable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
-from momlint.analysers.bridged.matching.patterns import TooLarge
+from momlint.base.errors import TooLarge
 from momlint.base.phrasing import phrase, reason_of
 from momlint.deployments.designs.context import DIFFERS, UNCONFIRMED, Difference, Sides
 from momlint.deployments.designs.exchange_topics import ExchangeTopics

@@ -8,16 +8,16 @@ from dataclasses import replace
 from functools import cached_property, partial
 from typing import TYPE_CHECKING
 
-from momlint.analysers.interface import FleetServices
+from momlint.checking.analysing import analyse_topologies
 from momlint.deployments.designs.context import Sides
-from momlint.lint.checks import analyse_topologies
 from momlint.model.opened import Opened
 from momlint.model.topology.covering import TopicIndex
 from momlint.model.topology.design import Ends, directions, filters_of
+from momlint.prove.interface import FleetServices
 
 if TYPE_CHECKING:
+    from momlint.checking.options import Options
     from momlint.findings.settings import Setting
-    from momlint.lint.options import Options
     from momlint.model.topology.resolved import Link
 
 

@@ -12,9 +12,9 @@ from momlint.findings import Draft, RelatedDraft
 from momlint.model.topology.covering import covers, overlap
 
 if TYPE_CHECKING:
-    from momlint.analysers.bridged.storage.route_ends import RouteEnds
     from momlint.model.facts.stores import Cluster, Store
     from momlint.model.topology.resolved import Topic
+    from momlint.prove.bridged.stores.routes import RouteEnds
 
 
 class MissingStores:

@@ -8,13 +8,13 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 
-from momlint.analysers.bridged.storage.stream_layout import StreamLayout
 from momlint.base.phrasing import phrase
 from momlint.base.search import reachable
 from momlint.deployments.designs.context import DIFFERS, Difference, Sides
 from momlint.findings import Draft, RelatedDraft
 from momlint.model.topology.nats_paths import Hop, forwards_some
 from momlint.model.topology.resolved import Link
+from momlint.prove.bridged.stores.streams import StreamLayout
 
 
 class OriginDenials:

@@ -10,7 +10,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from functools import cached_property
 
-from momlint.analysers.bridged.matching.patterns import TooLarge
+from momlint.base.errors import TooLarge
 from momlint.base.phrasing import phrase
 from momlint.deployments.designs.context import DIFFERS, UNCONFIRMED, Difference, Sides
 from momlint.deployments.designs.filters import FilterComparison

@@ -10,10 +10,10 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, NamedTuple
 
-from momlint.analysers.stores.domain_query import pinned_domains
 from momlint.base.phrasing import listed, phrase
 from momlint.deployments.designs.context import DIFFERS, Difference, Sides
 from momlint.findings import Draft, Place, RelatedDraft
+from momlint.prove.stores.domains import pinned_domains
 
 if TYPE_CHECKING:
     from momlint.model.facts.stores import Cluster, Pin

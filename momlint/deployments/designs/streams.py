@@ -12,7 +12,6 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property
 
-from momlint.analysers.bridged.storage.stream_layout import Source, Stream, StreamLayout
 from momlint.base.phrasing import listed, phrase, reason_of
 from momlint.deployments.designs.context import DIFFERS, Difference, Sides, store_difference
 from momlint.deployments.designs.deployed_streams import DeployedCopy, DeployedStream, DeployedStreams
@@ -25,6 +24,7 @@ from momlint.model.facts.stores import Location, replica_count
 from momlint.model.facts.streams import CopiedStream
 from momlint.model.topology.covering import covers, overlap
 from momlint.model.topology.nats_paths import Hop, forwards_all
+from momlint.prove.bridged.stores.streams import Source, Stream, StreamLayout
 
 
 class StreamComparison:

@@ -5,9 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
-from momlint.analysers.bridged.plan.kafka import history
-from momlint.analysers.bridged.plan.kafka.records import PlannedCluster, PlannedFlow
-from momlint.analysers.bridged.plan.kafka.retentions import Retention, TopicKey, default_retention, duration
 from momlint.base.phrasing import listed
 from momlint.deployments.plans.items import (
     JOB,
@@ -23,6 +20,9 @@ from momlint.deployments.plans.items import (
 )
 from momlint.model.recorded_plan import Values
 from momlint.model.topology.covering import TopicIndex, covers, is_filter
+from momlint.plan.kafka import records
+from momlint.plan.kafka.records import PlannedCluster, PlannedFlow
+from momlint.plan.kafka.topics import Retention, TopicKey, default_retention, duration
 
 
 def _named(change: Difference) -> str:
@@ -102,13 +102,13 @@ _FLOW_FIELDS: Final[Mapping[str, Rule]] = {
 }
 # The items of services and volumes cover a server or a flow that comes or goes. A topic stays with its records.
 CLUSTER: Final = Kind(
-    history.CLUSTER, "brokers", NOTHING, NOTHING, {"voters": _other_voters, "retention": _other_retention}
+    records.CLUSTER, "brokers", NOTHING, NOTHING, {"voters": _other_voters, "retention": _other_retention}
 )
-SERVER: Final = Kind(history.SERVER, "brokers", NOTHING, NOTHING, _SERVER_FIELDS)
-TOPIC: Final = Kind(history.TOPIC, "topics", JOB, NOTHING, _TOPIC_FIELDS)
-FLOW: Final = Kind(history.FLOW, "links", NOTHING, _other_relayed_topics, _FLOW_FIELDS)
+SERVER: Final = Kind(records.SERVER, "brokers", NOTHING, NOTHING, _SERVER_FIELDS)
+TOPIC: Final = Kind(records.TOPIC, "topics", JOB, NOTHING, _TOPIC_FIELDS)
+FLOW: Final = Kind(records.FLOW, "links", NOTHING, _other_relayed_topics, _FLOW_FIELDS)
 #: An ACL follows from a topic or a flow. The job revokes a retired one.
-ACL: Final = Kind(history.ACL, "links", NOTHING, NOTHING)
+ACL: Final = Kind(records.ACL, "links", NOTHING, NOTHING)
 KINDS: Final = (CLUSTER, SERVER, TOPIC, FLOW, ACL)
 
 
@@ -149,7 +149,7 @@ def topic_items(
     """Yield the items of a cluster's topics. `earlier` has the recorded ones by the names of their topics."""
     wildcards = TopicIndex([name for name in earlier if is_filter(name, "kafka")], "kafka")
     for name, topic in cluster.topics.items():
-        key = history.item_name(cluster.name, name)
+        key = records.item_name(cluster.name, name)
         values = topic_values(topic.partitions, *topic.replication, retentions[cluster.name, name])
         kind = TOPIC
         if name not in earlier:

@@ -5,14 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from momlint.analysers.bridged.plan.mosquitto import recorded
-from momlint.analysers.bridged.plan.mosquitto.brokers import MosquittoPlan, PlannedBroker
-from momlint.analysers.bridged.plan.mosquitto.old_sessions import OldSessions
-from momlint.analysers.bridged.plan.mosquitto.queue_limits import amount_of
-from momlint.analysers.bridged.plan.mosquitto.recorded import session_of
 from momlint.base.phrasing import listed
 from momlint.deployments.plans.items import NOTHING, RESTART, Difference, Effect, Item, Kind, Outcome, StoreName
 from momlint.model.network.topics import MQTT_FILTERS
+from momlint.plan.mosquitto import sessions
+from momlint.plan.mosquitto.brokers import MosquittoPlan, PlannedBroker, amount_of
+from momlint.plan.mosquitto.sessions import OldSessions, session_of
 
 _SECOND_STEP: Final = Outcome(
     Effect.LOSS, "a subscriber or a bridge that has not reconnected with its certificate gets no further message queued"
@@ -55,15 +53,15 @@ def _stranded(change: Difference) -> Outcome:
     return Outcome(Effect.REFUSED, reason, advice)
 
 
-DATABASE: Final = Kind(recorded.DATABASE, "brokers", RESTART, RESTART, {"limit": _other_limit})
+DATABASE: Final = Kind(sessions.DATABASE, "brokers", RESTART, RESTART, {"limit": _other_limit})
 _SESSION_FIELDS: Final = ("link", "is_local", "receivers", "lines", "denials", "is_saved", "subscriptions")
-SESSION: Final = Kind(recorded.SESSION, "links", RESTART, _removed_session, dict.fromkeys(_SESSION_FIELDS, RESTART))
+SESSION: Final = Kind(sessions.SESSION, "links", RESTART, _removed_session, dict.fromkeys(_SESSION_FIELDS, RESTART))
 _SESSION_OF_0_11: Final = SESSION._replace(
     removed=_narrowed_session_of_0_11, fields={**SESSION.fields, "lines": _narrowed_session_of_0_11}
 )
 #: Such an item stops the run, so no list has one.
 _STRANDED: Final = Kind("stranded backlog", "topics", _stranded, NOTHING)
-OLD_SESSIONS: Final = Kind(recorded.OLD_SESSIONS, "brokers", RESTART, RESTART, {"design": NOTHING})
+OLD_SESSIONS: Final = Kind(sessions.OLD_SESSIONS, "brokers", RESTART, RESTART, {"design": NOTHING})
 
 
 def kinds_of(plan: MosquittoPlan) -> list[Kind]:

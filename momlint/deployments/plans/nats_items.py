@@ -15,11 +15,6 @@ from collections.abc import Collection, Iterator, Mapping
 from functools import partial
 from typing import Any, Final
 
-from momlint.analysers.bridged.plan.nats.earlier import DOMAIN, STREAM
-from momlint.analysers.bridged.plan.nats.permissions import deliver_prefix
-from momlint.analysers.bridged.plan.nats.plan import NatsPlan, Supercluster, rack_tag
-from momlint.analysers.bridged.plan.servers import servers_of
-from momlint.analysers.bridged.storage.stream_layout import Stream
 from momlint.base.phrasing import listed
 from momlint.deployments.plans.items import (
     JOB,
@@ -37,6 +32,10 @@ from momlint.deployments.plans.items import (
 from momlint.findings import Place
 from momlint.model.recorded_plan import Values, is_retired
 from momlint.model.topology.covering import TopicIndex
+from momlint.plan.design import servers_of
+from momlint.plan.nats.connections import DOMAIN, STREAM, deliver_prefix
+from momlint.plan.nats.plan import NatsPlan, Supercluster, rack_tag
+from momlint.prove.bridged.stores.streams import Stream
 
 _NANOSECONDS: Final = 10**9
 #: The seconds for which a stream drops a repeated ``Nats-Msg-Id``. This is the default of a stream without sources.

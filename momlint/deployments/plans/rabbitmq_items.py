@@ -13,9 +13,6 @@ from functools import partial
 from itertools import product
 from typing import Final
 
-from momlint.analysers.bridged.plan.rabbitmq import record
-from momlint.analysers.bridged.plan.rabbitmq.objects import Definitions, Queue
-from momlint.analysers.bridged.plan.rabbitmq.record import item_name, name_parts, topics_overlap
 from momlint.base.phrasing import counted
 from momlint.deployments.plans.items import (
     JOB,
@@ -32,6 +29,8 @@ from momlint.deployments.plans.items import (
 from momlint.findings import Place
 from momlint.model.facts.queue_limits import LIMIT_KEYS, QUEUE_RULES
 from momlint.model.recorded_plan import RecordedPlan, Values, is_retired
+from momlint.plan.rabbitmq import objects as record
+from momlint.plan.rabbitmq.objects import Definitions, Queue, item_name, name_parts, topics_overlap
 
 #: The keys of a policy that limit a backlog.
 _LIMITS: Final = [setting.name for key in LIMIT_KEYS if (setting := QUEUE_RULES["rabbitmq"].setting(key))]

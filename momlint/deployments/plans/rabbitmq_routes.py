@@ -5,14 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from momlint.analysers.bridged.plan.design import Design
-from momlint.analysers.bridged.plan.rabbitmq.definitions import Plan
-from momlint.analysers.bridged.plan.rabbitmq.objects import free_name
-from momlint.analysers.bridged.plan.rabbitmq.record import item_name, name_parts, topics_overlap
-from momlint.analysers.bridged.plan.rabbitmq.waiting import Hop, Passages, stranding_hops
 from momlint.deployments.plans.items import NOTHING, Difference, Effect, Item, Kind, Outcome
 from momlint.model.recorded_plan import Values, is_retired
 from momlint.model.topology.exchanges import Exchanges
+from momlint.plan.design import Design
+from momlint.plan.rabbitmq.definitions import Plan
+from momlint.plan.rabbitmq.links import Hop, Passages, stranding_hops
+from momlint.plan.rabbitmq.objects import free_name, item_name, name_parts, topics_overlap
 
 _ADVICE: Final = (
     "keep its link, or take two steps: wait until that queue is empty, and make this change without `durable` "

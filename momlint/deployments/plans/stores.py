@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Final, NamedTuple
 
-from momlint.analysers.bridged.plan.design import Design
 from momlint.deployments.plans.items import Item, Kind
 from momlint.model.topology.resolved import Topology
+from momlint.plan.design import Design
 
 
 class PlannedStores(NamedTuple):
@@ -31,11 +31,11 @@ def planned_stores(design: Design) -> PlannedStores:
 
 
 def _of_kafka(design: Design) -> PlannedStores:
-    from momlint.analysers.bridged.model.mirrored_names import MirroredNames
-    from momlint.analysers.bridged.plan.kafka.building import kafka_plan
-    from momlint.analysers.bridged.plan.kafka.history import History
-    from momlint.analysers.bridged.plan.kafka.retentions import planned_retentions
     from momlint.deployments.plans import kafka_items
+    from momlint.model.bridged.requirements import MirroredNames
+    from momlint.plan.kafka.clusters import kafka_plan
+    from momlint.plan.kafka.records import History
+    from momlint.plan.kafka.topics import planned_retentions
 
     plan, history = kafka_plan(design), History(design.earlier)
     retentions = planned_retentions(plan.clusters, plan.flows, MirroredNames(design.net), history)
@@ -47,17 +47,17 @@ def _of_kafka(design: Design) -> PlannedStores:
 
 
 def _of_mosquitto(design: Design) -> PlannedStores:
-    from momlint.analysers.bridged.plan.mosquitto.brokers import planned_brokers
-    from momlint.analysers.bridged.plan.mosquitto.sessions import sessions_of
     from momlint.deployments.plans.mosquitto_items import DATABASE, database_item
+    from momlint.plan.mosquitto.brokers import planned_brokers
+    from momlint.plan.mosquitto.sessions import sessions_of
 
     brokers = planned_brokers(design, sessions_of(design))
     return PlannedStores([DATABASE], [database_item(broker) for broker in brokers if broker.is_persistent])
 
 
 def _of_nats(design: Design) -> PlannedStores:
-    from momlint.analysers.bridged.plan.nats.plan import NatsPlan
     from momlint.deployments.plans.nats_items import NatsItems, stream_definitions
+    from momlint.plan.nats.plan import NatsPlan
 
     plan = NatsPlan(design)
     items = NatsItems(plan, stream_definitions(plan))
@@ -65,11 +65,11 @@ def _of_nats(design: Design) -> PlannedStores:
 
 
 def _of_rabbitmq(design: Design) -> PlannedStores:
-    from momlint.analysers.bridged.plan.rabbitmq.definitions import Plan
-    from momlint.analysers.bridged.plan.rabbitmq.links import planned_links
-    from momlint.analysers.bridged.plan.rabbitmq.refusals import link_refusals
     from momlint.deployments.plans.rabbitmq_items import BrokerItems
     from momlint.model.topology.exchanges import exchanges_of
+    from momlint.plan.rabbitmq.definitions import Plan
+    from momlint.plan.rabbitmq.links import planned_links
+    from momlint.plan.rabbitmq.settings import link_refusals
 
     exchanges = exchanges_of(design.topology)
     links = [link for link in planned_links(design, exchanges) if not link_refusals(design, link)]

@@ -1,6 +1,6 @@
 """Describes what happens to a link's messages while it is down. Those that wait for it are its *backlog*.
 
-The product readers create these records, and `momlint.analysers.bridged.storage.backlogs` does so for written links.
+The product readers create these records, and `momlint.prove.bridged.durability.backlogs` does so for written links.
 """
 
 from __future__ import annotations

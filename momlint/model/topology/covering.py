@@ -1,7 +1,7 @@
 """Decides whether a filter covers or overlaps another, if both are text in one syntax.
 
 It picks the comparison of `momlint.model.network.topics` that fits the syntax. A filter in a second syntax, or one that
-follows a rewrite, needs the automata of `momlint.analysers.bridged.matching.patterns`.
+follows a rewrite, needs the automata of `momlint.model.bridged.topic_sets`.
 """
 
 from __future__ import annotations

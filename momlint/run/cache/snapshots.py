@@ -1,7 +1,7 @@
 """Converts what a reader returns to plain data and back.
 
 A *snapshot* is a list of nodes, and its last node is the whole value. A node is a label, followed by the numbers of
-the nodes that it contains. An object that occurs twice has one node. Strings become `momlint.run.cache.quotations`, and
+the nodes that it contains. An object that occurs twice has one node. Strings become `momlint.run.cache.store`, and
 the objects that the reader has received stay the same objects.
 """
 
@@ -15,8 +15,7 @@ from typing import Any, TypeAlias
 
 from momlint.base.loading import load
 from momlint.readers import caching
-from momlint.run.cache.encoding import NUMBERS, Unstorable, plain_parts, plain_value
-from momlint.run.cache.quotations import QuotedSources
+from momlint.run.cache.store import NUMBERS, QuotedSources, Unstorable, plain_parts, plain_value
 from momlint.source.decoding import Text
 
 Node: TypeAlias = tuple[Any, ...]
@@ -50,7 +49,7 @@ def snapshot_of(value: object, given: Sequence[object], sources: QuotedSources, 
 
 
 def restored(nodes: Iterable[Node], given: Sequence[object], sources: QuotedSources) -> Any:
-    """Return the value of a snapshot. Raise one of `momlint.run.cache.answers.MALFORMED` for other data."""
+    """Return the value of a snapshot. Raise one of `momlint.run.cache.steps.MALFORMED` for other data."""
     values: list[object] = []
     for label, *parts in nodes:
         if label == "number":

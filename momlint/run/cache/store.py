@@ -1,15 +1,69 @@
-"""Stores JSON values in a folder, one file for each key. No error in the folder ever fails a run."""
+"""Writes a string as positions in the texts that it was made from, so that the cache holds none of their content.
+
+Converts results to JSON and back.
+
+A collection or record becomes a list whose first item names its class, such as ``["tuple", 1, 2]``. An entry can name
+only the record classes of the modules in `_MODULES`.
+
+Stores JSON values in a folder, one file for each key. No error in the folder ever fails a run.
+"""
 
 from __future__ import annotations
 
 import contextlib
+import dataclasses
+import enum
 import json
+import math
 import os
 import re
+import time
+from collections.abc import Iterable, Iterator, Sequence
+from functools import cache
 from hashlib import blake2b
-from typing import Any
+from itertools import chain
+from typing import Any, TypeAlias
 
 from momlint.base.access import MEGABYTE, read_regular
+from momlint.base.loading import load
+from momlint.base.phrasing import Phrase
+from momlint.findings.masking import mask
+from momlint.findings.masking.text import find_secrets
+from momlint.readers import caching
+
+#: The start and the end of a part of the sources, or a word that they lack.
+Quotation: TypeAlias = tuple[int, int] | str
+
+#: Searching longer sources could take longer than the step that is stored.
+MAX_CHARACTERS = 2_000_000
+
+_WORD = re.compile(r"[^\W\d_]+|\d+|.", re.DOTALL)
+#: An unknown value, such as ``${OUTPUT}``.
+_PLACEHOLDER = re.compile(r"\W\{\w+\}")
+
+_MODULES = frozenset(
+    (
+        *caching.STEP_MODULES,
+        "momlint.base.causes",
+        "momlint.base.nouns",
+        "momlint.run.cache.results",
+        "momlint.findings.census",
+        "momlint.findings",
+        "momlint.findings.folded",
+        "momlint.findings.guarantees",
+        "momlint.checking.results",
+        "momlint.findings.locations",
+        "momlint.findings.meaning",
+        "momlint.findings.root_causes",
+        "momlint.findings.settings",
+        "momlint.findings.summary",
+        "momlint.source.gaps",
+        "momlint.findings.verdict",
+    )
+)
+_COLLECTIONS: dict[str, type] = {kind.__name__: kind for kind in (list, tuple, set, frozenset)}
+_MAX_LAZY_ITEMS = 1000
+NUMBERS = (int, float, bool, type(None))
 
 #: The limits of a cache folder. The entries that were used least recently are removed first.
 MAX_BYTES, MAX_ENTRIES = 100 * MEGABYTE, 1000
@@ -18,6 +72,151 @@ MAX_BYTES, MAX_ENTRIES = 100 * MEGABYTE, 1000
 _SUFFIX = ".2.momlint-cache"
 #: The name of an entry of any version, or of a temporary file that a killed run has left.
 _OWN_NAME = r"[0-9a-f]{32}(\.[0-9]+)?\.momlint-cache(\.(momlint-[0-9a-f]{8}|[0-9]+-[0-9]+)\.part)?"
+
+
+class QuotedSources:
+    """The texts that a step has received or read. A later run must pass the same ones in the same order.
+
+    `quote` raises `Unstorable` once the CPU time of the process has passed the `deadline`.
+    """
+
+    def __init__(self, texts: Iterable[str], deadline: float = math.inf) -> None:
+        joined = "\n".join(dict.fromkeys([*caching.fixed_texts(), *texts]))
+        if len(joined) > MAX_CHARACTERS:
+            raise Unstorable("long sources")
+        # A script can change the case of a value.
+        self._text = joined + joined.lower() + joined.upper()
+        self._deadline = deadline
+
+    def quote(self, value: str, *, is_secret: bool = False) -> list[Quotation]:
+        """Return the parts of a string. Raise `Unstorable` if the sources lack a word of a secret in it."""
+        if (start := self._find(value)) >= 0:
+            return [(start, start + len(value))]
+        parts = [*self._parts(value)]
+        secrets = [value] if is_secret else [value[start:end] for start, end in find_secrets(value)]
+        words = {word for secret in secrets for word in _WORD.findall(_PLACEHOLDER.sub(" ", secret)) if word.isalnum()}
+        if not words.isdisjoint(parts):
+            raise Unstorable("a computed secret")
+        return parts
+
+    def restore(self, parts: Sequence[Quotation]) -> str:
+        """Return the string of a result of `quote`."""
+        return "".join(part if isinstance(part, str) else self._text[part[0] : part[1]] for part in parts)
+
+    def _find(self, part: str, start: int = 0) -> int:
+        if time.process_time() > self._deadline:
+            raise Unstorable("too slow")
+        return self._text.find(part, start)
+
+    def _parts(self, value: str) -> Iterator[Quotation]:
+        """Yield the longest runs of words that the sources have, and the words between them."""
+        run, start = "", 0
+        for word in _WORD.findall(value):
+            found = self._find(run + word, start)
+            if found < 0 and run:
+                yield start, start + len(run)
+                run, found = "", self._find(word)
+            if found < 0:
+                yield word
+                start = 0
+            else:
+                run, start = run + word, found
+        if run:
+            yield start, start + len(run)
+
+
+class Unstorable(Exception):
+    """A value has a secret, or a class that the cache does not store."""
+
+
+def encode(value: Any, secrets: Iterable[str] = ()) -> Any:
+    """Return the JSON form of a value. Raise `Unstorable` if a string needs masking or has one of the `secrets`."""
+    strings: set[str] = set()
+    encoded = _encoded(value, strings)
+    if any(secret in text for secret in secrets for text in strings) or any(mask(text) != text for text in strings):
+        raise Unstorable("a secret")
+    return encoded
+
+
+def _encoded(value: Any, strings: set[str]) -> Any:
+    kind = type(value)
+    if kind in NUMBERS:
+        return value
+    if isinstance(value, str) and kind is not Phrase and kind.__module__ not in _MODULES:
+        strings.add(value[:])
+        return value[:]
+    label, parts = plain_parts(value) or _parts(value)
+    return [label, *(_encoded(part, strings) for part in parts)]
+
+
+def plain_parts(value: Any) -> tuple[str, Iterable[object]] | None:
+    """Return the label and the items of a built-in collection or a phrase, or None for any other value."""
+    kind = type(value)
+    if _COLLECTIONS.get(kind.__name__) is kind:
+        return kind.__name__, value
+    if kind is dict:
+        return "dict", chain.from_iterable(value.items())
+    if kind is Phrase:
+        return "phrase", (value[:], value.reason, dict(value.fields), value.recorded)
+    return None
+
+
+def plain_value(label: str, parts: list[Any]) -> object:
+    """Reverse `plain_parts`. Return None for any other label."""
+    if label in _COLLECTIONS:
+        return _COLLECTIONS[label](parts)
+    if label == "dict":
+        return dict(zip(parts[::2], parts[1::2], strict=True))
+    return Phrase(*parts) if label == "phrase" else None
+
+
+def _parts(value: Any) -> tuple[str, Iterable[object]]:
+    """Return the class label and the items of a record. Raise `Unstorable` for any other value."""
+    kind = type(value)
+    label = f"{kind.__module__}:{kind.__qualname__}"
+    if not _is_record(kind):
+        if _is_lazy_tuple(value):
+            return "tuple", value
+        raise Unstorable(label)
+    if isinstance(value, enum.Enum):
+        return label, [value.value]
+    if isinstance(value, tuple):
+        return label, value
+    return label, [getattr(value, field.name) for field in dataclasses.fields(value)]
+
+
+def _is_lazy_tuple(value: object) -> bool:
+    """Return whether a short sequence stands for the tuple of its items."""
+    if isinstance(value, tuple) or not isinstance(value, Sequence):
+        return False
+    return len(value) <= _MAX_LAZY_ITEMS and value == tuple(value)
+
+
+def _is_record(kind: object) -> bool:
+    if not isinstance(kind, type) or kind.__module__ not in _MODULES:
+        return False
+    return issubclass(kind, tuple | enum.Enum) or dataclasses.is_dataclass(kind)
+
+
+def decode(encoded: Any) -> Any:
+    """Return the value of a JSON form. Raise `ValueError` or `TypeError` if `encode` did not write it."""
+    if type(encoded) is not list:
+        return encoded
+    label, *rest = encoded
+    parts = [decode(part) if type(part) is list else part for part in rest]
+    value = plain_value(label, parts)
+    return _record_class(label)(*parts) if value is None else value
+
+
+@cache
+def _record_class(label: str) -> Any:
+    try:
+        kind = load(label) if str(label).partition(":")[0] in _MODULES else None
+    except AttributeError as error:
+        raise ValueError(label) from error
+    if not _is_record(kind):
+        raise ValueError(label)
+    return kind
 
 
 def default_folder() -> str | None:

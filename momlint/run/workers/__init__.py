@@ -4,7 +4,7 @@ Start with `work`, which defines `Work` and `Runner`.
 
 - The runners are in `serial`, `processes` and `spark`. `choose` selects one, and `measured` moves from a pool to Spark.
 - `supervisor` and `child` isolate a work unit that hangs or crashes.
-- `check` checks the units of a run. It returns the same report as `momlint.lint.lint_units` with any runner.
+- `check` checks the units of a run. It returns the same report as `momlint.checking.lint_units` with any runner.
 - `divided` and `spread` divide the queries about one large topology.
 - `spread_catalogue` passes large tables between Spark's executors, in the jobs that `shuffles` defines.
 - `planning`, `simulations` and `inventory` define the jobs of other commands.
@@ -25,8 +25,6 @@ These reasons shape the design:
 
 from __future__ import annotations
 
-from momlint.run.workers.processes import Processes
-from momlint.run.workers.serial import Serial
-from momlint.run.workers.supervisor import ShardLimits
+from momlint.run.workers.pool import Processes, Serial, ShardLimits
 
 __all__ = ["Processes", "Serial", "ShardLimits"]

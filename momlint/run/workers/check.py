@@ -11,23 +11,20 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cache
 from typing import TYPE_CHECKING
 
-from momlint.lint import FileResult, FleetServices, Options, Tables, lint_stdin, merge
+from momlint.checking import FileResult, FleetServices, Options, Tables, lint_stdin, merge
 from momlint.model.units import Deployment, Unit, first_file
 from momlint.readers.inputs.reading.outlines import READ_STAGE, BrokerOutline
+from momlint.run.workers.choose import FEW_UNITS, expected_seconds, reading_seconds, size_of_unit
 from momlint.run.workers.divided import DividedCheck, check_divided
-from momlint.run.workers.expected import FEW_UNITS, expected_seconds, reading_seconds, size_of_unit
-from momlint.run.workers.files import CheckBytes, CheckFiles, without_unused_sources
-from momlint.run.workers.reading import read_files
-from momlint.run.workers.serial import Serial
-from momlint.run.workers.shards import DIVIDE_FROM_SECONDS
-from momlint.run.workers.shuffles import ShufflingRunner
-from momlint.run.workers.sources import has_tables_for_spark
-from momlint.run.workers.supervisor import ChildSupervisor, ShardLimits
+from momlint.run.workers.files import CheckBytes, CheckFiles, has_tables_for_spark, read_files, without_unused_sources
+from momlint.run.workers.pool import ChildSupervisor, Serial, ShardLimits
+from momlint.run.workers.spark_executor import ShufflingRunner
+from momlint.run.workers.work import DIVIDE_FROM_SECONDS
 from momlint.source.workspace import Workspace
 
 if TYPE_CHECKING:
+    from momlint.checking.pipeline import Finish
     from momlint.findings import Report
-    from momlint.lint.units import Finish
     from momlint.run.workers.work import Fetch, Runner
 
 #: A file is divided if it needs this many CPU seconds and more than all other files together.
@@ -137,7 +134,7 @@ def _table_excerpts(
     files = [file for file in files[-FEW_UNITS:] if _may_name_tables(file, options)]
     if not files or options.engine == "nusmv":
         return {}
-    from momlint.run.workers.tables import check_tables
+    from momlint.run.workers.recovery_jobs import check_tables
 
     return check_tables(files, options, runner, min_seconds)
 

@@ -18,24 +18,39 @@ from typing import TYPE_CHECKING, Any, Self, TypeVar
 
 import pyarrow as pa
 
-from momlint.analysers.routed.recovery.parquet import Fetched
-from momlint.analysers.routed.recovery.parts import COLUMNS, EXCEPT
 from momlint.base.errors import InternalError, UsageError
 from momlint.base.phrasing import phrase
-from momlint.run.workers import bootstrap, columns
-from momlint.run.workers.existing_spark import session_for
-from momlint.run.workers.frames import packed
-from momlint.run.workers.package import REQUIREMENTS, packed_momlint
-from momlint.run.workers.session import STOP_SECONDS, SparkDriver, first_line, is_local, run_in_thread, text_of
-from momlint.run.workers.shards import make_shards, planned_workers
-from momlint.run.workers.shuffles import PackedStage, RemoteTable, ShuffleJob, ShuffleResult, SparkRows
-from momlint.run.workers.sources import Sources, sources_of
-from momlint.run.workers.spark_jobs import expected_cores, jobs_on
-from momlint.run.workers.spark_progress import ShardRun, SparkProgress
-from momlint.run.workers.spark_shuffles import ShuffleFrames
-from momlint.run.workers.supervisor import ShardLimits
-from momlint.run.workers.work import Work, new_key
-from momlint.run.workers.worker import SHARD_RUN, SHARD_RUNS, DescribeWorkers, StageData, WorkerEnvironment
+from momlint.model.recovery.csv import COLUMNS, EXCEPT
+from momlint.model.recovery.parquet import Fetched
+from momlint.run.workers import spark_bootstrap, spark_columns
+from momlint.run.workers.files import Sources, sources_of
+from momlint.run.workers.pool import ShardLimits, packed
+from momlint.run.workers.spark_dataframes import ShuffleFrames
+from momlint.run.workers.spark_executor import (
+    REQUIREMENTS,
+    SHARD_RUN,
+    SHARD_RUNS,
+    DescribeWorkers,
+    PackedStage,
+    RemoteTable,
+    ShuffleJob,
+    ShuffleResult,
+    SparkRows,
+    StageData,
+    WorkerEnvironment,
+    packed_momlint,
+)
+from momlint.run.workers.spark_progress import ShardRun, SparkProgress, expected_cores, jobs_on
+from momlint.run.workers.spark_session import (
+    STOP_SECONDS,
+    SparkDriver,
+    first_line,
+    is_local,
+    run_in_thread,
+    session_for,
+    text_of,
+)
+from momlint.run.workers.work import Work, make_shards, new_key, planned_workers
 
 if TYPE_CHECKING:
     from pyspark.sql import DataFrame, SparkSession
@@ -130,7 +145,7 @@ class OnSpark:
         """
         shards = make_shards(seconds[first:], self.workers_for(sum(seconds[first:])), work.shard_seconds)
         table = self.table(work, [[first + unit for unit in shard] for shard in shards])
-        results = dict(columns.rows(work.result_type, table))
+        results = dict(spark_columns.rows(work.result_type, table))
         return (results[unit] for unit in range(first, work.units))
 
     def table(self, work: Work[Any], shards: Sequence[Sequence[int]]) -> pa.Table:
@@ -138,7 +153,7 @@ class OnSpark:
         sources = self.sources(work)
         table = self.collect(lambda: self.frame(work, shards, sources), len(shards))
         # Spark uses a different field name for list items.
-        return table.cast(columns.schema(work.result_type))
+        return table.cast(spark_columns.schema(work.result_type))
 
     def collect(self, frame: Callable[[], Any], shards: int) -> pa.Table:
         """Return the rows of the DataFrame that `frame` builds. Keep its `SHARD_RUN` column for the notes."""
@@ -154,7 +169,7 @@ class OnSpark:
 
         stage = self._notes.begin(work.sharded_by, len(shards), time.monotonic())
         function = self._task_function(stage, work, shards, sources)
-        schema = columns.schema(work.result_type).append(pa.field(SHARD_RUN, SHARD_RUNS.type))
+        schema = spark_columns.schema(work.result_type).append(pa.field(SHARD_RUN, SHARD_RUNS.type))
         numbers = self.session.spark.range(0, len(shards), 1, max(1, len(shards)))
         return numbers.mapInArrow(function, from_arrow_schema(schema))
 
@@ -203,10 +218,10 @@ class OnSpark:
             sources=sources,
         )
         by_value: Any = cloudpickle.register_pickle_by_value
-        by_value(bootstrap)
+        by_value(spark_bootstrap)
         # An archive from `addArtifacts` would stay in the caller's session, and its later jobs would need the file.
         archive = packed_momlint()
-        return bootstrap.shard_function(
+        return spark_bootstrap.shard_function(
             package=archive.name,
             archive=archive.data,
             requirements={**REQUIREMENTS, **work.requirements} if isinstance(work, Work) else REQUIREMENTS,
@@ -305,6 +320,6 @@ class OnSpark:
                 return UsageError(f"--spark: the workers failed: {match[1]}")
             match = _IMPORT_ERROR.match(line)
             if match is not None:
-                advice = bootstrap.advice_for_workers(REQUIREMENTS.values())
+                advice = spark_bootstrap.advice_for_workers(REQUIREMENTS.values())
                 return UsageError(f"--spark: the workers failed: {match[1].rstrip('.')}; {advice}")
         return UsageError(f"--spark: the job failed: {first_line(error)}", *self.session.log_tail())

@@ -6,10 +6,9 @@ from typing import Final
 
 from momlint.base.errors import UsageError
 from momlint.base.table_limit import LargeTables, stopping_at
-from momlint.lint.options import Options
+from momlint.checking.options import Options
+from momlint.checking.reading import contents_alone, open_unit
 from momlint.model.opened import Opened
-from momlint.units.alone import contents_alone
-from momlint.units.opening import open_unit
 
 MAX_SERVERS: Final = 10_000
 MAX_TOPICS: Final = 100_000

@@ -9,14 +9,13 @@ from dataclasses import replace
 from functools import partial
 from typing import Final
 
-from momlint.analysers.bridged.plan.design import Design, Refusal
-from momlint.analysers.bridged.plan.servers import servers_by_host
 from momlint.base.phrasing import listed
 from momlint.base.versions import parse_version
 from momlint.deployments.plans.items import NEW_FOLDER, NOTHING, RESTART, Difference, Effect, Item, Kind, Outcome
 from momlint.model.recorded_plan import RecordedPlan
 from momlint.model.topology.covering import covers
 from momlint.model.topology.resolved import Topology
+from momlint.plan.design import Design, Refusal, servers_by_host
 from momlint.tools.compose.project import OVERRIDE_FILE, Service
 
 _NEW_NEVER: Final = Outcome(

@@ -15,9 +15,9 @@ from typing import Final, NamedTuple
 from momlint.findings import Report, Severity
 from momlint.findings.verdict import Status
 from momlint.model.topology.load import LoadedTopology
-from momlint.run.arguments import Arguments
 from momlint.run.checking import Run
-from momlint.run.config import Config
+from momlint.run.options import Arguments
+from momlint.run.settings import Config
 from momlint.source.nodes import MappingNode
 
 _FOLDER: Final = "written-files"

@@ -6,13 +6,12 @@ from typing import Final
 
 import yaml
 
-from momlint.analysers.bridged.plan.design import Design, Refusal
-from momlint.analysers.bridged.plan.servers import servers_by_host
 from momlint.base.phrasing import listed
 from momlint.deployments.plans.comparison import next_record
 from momlint.deployments.plans.items import NEW_FOLDER
 from momlint.model.recorded_plan import RecordedPlan
 from momlint.model.written_files import COMPOSE_FILE
+from momlint.plan.design import Design, Refusal, servers_by_host
 from momlint.tools.compose.common_items import PROJECT, SERVICE, VOLUME, volume_items
 from momlint.tools.compose.folder import Folder
 from momlint.tools.compose.numbers import Numbers

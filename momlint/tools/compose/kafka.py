@@ -15,30 +15,20 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from momlint.analysers.bridged.model.mirrored_names import MirroredNames
-from momlint.analysers.bridged.plan.design import Design, Refusal
-from momlint.analysers.bridged.plan.foreign_keys import is_left_out
-from momlint.analysers.bridged.plan.kafka.acls import Acl, flow_login, planned_acls
-from momlint.analysers.bridged.plan.kafka.building import kafka_plan
-from momlint.analysers.bridged.plan.kafka.existing_topics import Needs, existing_topics
-from momlint.analysers.bridged.plan.kafka.history import History, item_name
-from momlint.analysers.bridged.plan.kafka.records import (
-    PlannedCluster,
-    PlannedFlow,
-    PlannedServer,
-    changed_values,
-)
-from momlint.analysers.bridged.plan.kafka.refusals import cluster_refusals, flow_refusals
-from momlint.analysers.bridged.plan.kafka.retentions import Retention, TopicKey, planned_retentions
-from momlint.analysers.bridged.plan.logins import OPERATOR, application_login, server_login
 from momlint.base.phrasing import counted, listed
 from momlint.base.regex import expression_in
 from momlint.base.versions import parse_version
 from momlint.deployments.plans import kafka_items
 from momlint.deployments.plans.items import NEW_FOLDER, Item
+from momlint.model.bridged.requirements import MirroredNames
 from momlint.model.facts import product_settings as facts
 from momlint.model.facts.images import KAFKA
 from momlint.model.written_files import KAFKA_JOB
+from momlint.plan.design import OPERATOR, Design, Refusal, application_login, is_left_out, server_login
+from momlint.plan.kafka.clusters import Acl, flow_login, kafka_plan, planned_acls
+from momlint.plan.kafka.records import History, PlannedCluster, PlannedFlow, PlannedServer, changed_values, item_name
+from momlint.plan.kafka.settings import cluster_refusals, flow_refusals
+from momlint.plan.kafka.topics import Needs, Retention, TopicKey, existing_topics, planned_retentions
 from momlint.tools.compose.kafka_0_11 import plan_of_files
 from momlint.tools.compose.numbers import Numbers
 from momlint.tools.compose.project import (

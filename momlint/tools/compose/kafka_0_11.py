@@ -8,20 +8,15 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-from momlint.analysers.bridged.plan.design import Design, Refusal
-from momlint.analysers.bridged.plan.kafka import history
-from momlint.analysers.bridged.plan.kafka.retentions import (
-    DEFAULT_MILLISECONDS,
-    Retention,
-    TopicKey,
-    with_copied_retentions,
-)
 from momlint.base.regex.automata import share_a_name
 from momlint.deployments.plans.items import NEW_FOLDER
 from momlint.deployments.plans.kafka_items import cluster_values, flow_values, server_values, topic_values
 from momlint.model.facts import product_settings as facts
 from momlint.model.recorded_plan import RecordedPlan, Values
 from momlint.model.topology.covering import as_expression
+from momlint.plan.design import Design, Refusal
+from momlint.plan.kafka import records
+from momlint.plan.kafka.topics import DEFAULT_MILLISECONDS, Retention, TopicKey, with_copied_retentions
 from momlint.tools.compose.numbers import Numbers
 from momlint.tools.compose.project import Refused
 
@@ -48,10 +43,10 @@ def plan_of_files(design: Design, files: Mapping[str, str], _numbers: Numbers) -
     flows = dict(_flows(files))
     is_durable = any(topic.durable for topic in design.topology.topics)
     return {
-        history.CLUSTER: clusters,
-        history.SERVER: servers,
-        history.TOPIC: _topics(files, clusters, flows),
-        history.FLOW: {
+        records.CLUSTER: clusters,
+        records.SERVER: servers,
+        records.TOPIC: _topics(files, clusters, flows),
+        records.FLOW: {
             name: flow_values((), keeps_names=_keeps_names(flow), is_durable=is_durable) for name, flow in flows.items()
         },
     }
@@ -103,7 +98,7 @@ def _topics(
             if (target, prefix + name) in own and _is_listed(name, allowed) and not _is_listed(name, denied):
                 sources[target, prefix + name].append((source, name))
     return {
-        history.item_name(*key): topic_values(1, *replication[key], retention)
+        records.item_name(*key): topic_values(1, *replication[key], retention)
         for key, retention in with_copied_retentions(own, sources).items()
     }
 

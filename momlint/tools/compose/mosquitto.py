@@ -12,12 +12,6 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
-from momlint.analysers.bridged.plan.design import Design, Refusal
-from momlint.analysers.bridged.plan.logins import OPERATOR, application_login, server_login
-from momlint.analysers.bridged.plan.mosquitto.brokers import MosquittoPlan, PlannedBroker, mosquitto_plan
-from momlint.analysers.bridged.plan.mosquitto.client_ids import default_local_id
-from momlint.analysers.bridged.plan.mosquitto.named_bridges import NamedBridge
-from momlint.analysers.bridged.plan.servers import image_refusals
 from momlint.base.phrasing import counted, listed
 from momlint.base.progress import counting_in_step
 from momlint.base.versions import parse_version
@@ -26,6 +20,9 @@ from momlint.model.facts.images import MOSQUITTO
 from momlint.model.facts.nats_names import UniqueNames
 from momlint.model.facts.product_settings import MOSQUITTO_SAVE_SECONDS
 from momlint.model.written_files import UNSUBSCRIBING_PREFIX, WAITING_SCRIPT
+from momlint.plan.design import OPERATOR, Design, Refusal, application_login, image_refusals, server_login
+from momlint.plan.mosquitto.bridges import NamedBridge, default_local_id
+from momlint.plan.mosquitto.brokers import MosquittoPlan, PlannedBroker, mosquitto_plan
 from momlint.tools.compose.mosquitto_of_0_11 import plan_of_files
 from momlint.tools.compose.numbers import Numbers
 from momlint.tools.compose.project import (

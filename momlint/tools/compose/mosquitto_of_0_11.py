@@ -5,19 +5,12 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping
 
-from momlint.analysers.bridged.plan.design import Design, Refusal
-from momlint.analysers.bridged.plan.mosquitto.client_ids import default_local_id
-from momlint.analysers.bridged.plan.mosquitto.recorded import (
-    DATABASE,
-    OLD_SESSIONS,
-    SESSION,
-    Session,
-    SessionLine,
-    external_host,
-)
 from momlint.deployments.plans.items import NEW_FOLDER
 from momlint.model.recorded_plan import RecordedPlan
 from momlint.model.written_files import COMPOSE_FILE
+from momlint.plan.design import Design, Refusal
+from momlint.plan.mosquitto.bridges import default_local_id
+from momlint.plan.mosquitto.sessions import DATABASE, OLD_SESSIONS, SESSION, Session, SessionLine, external_host
 from momlint.tools.compose.numbers import Numbers
 from momlint.tools.compose.project import Refused
 

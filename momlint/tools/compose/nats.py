@@ -8,21 +8,34 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
-from momlint.analysers.bridged.plan.design import Design
-from momlint.analysers.bridged.plan.logins import OPERATOR, Login, application_login, link_login, server_login
-from momlint.analysers.bridged.plan.nats.applications import application_denials
-from momlint.analysers.bridged.plan.nats.connections import Connection, Direction
-from momlint.analysers.bridged.plan.nats.permissions import Grant
-from momlint.analysers.bridged.plan.nats.plan import Cluster, NatsPlan, Supercluster, rack_tag
-from momlint.analysers.bridged.plan.nats.refusals import left_out_connections, nats_refusals
-from momlint.analysers.bridged.plan.nats.settings import client_settings
-from momlint.analysers.bridged.plan.servers import Server, is_host_name, servers_of
-from momlint.analysers.bridged.storage.stream_layout import Source, Stream
 from momlint.base.phrasing import counted, joined, listed
 from momlint.deployments.plans.nats_items import NatsItems, stream_definitions
 from momlint.model.facts.images import NATS
 from momlint.model.facts.nats_names import UniqueNames, token_of
 from momlint.model.facts.nats_settings import SYSTEM_ACCOUNT_NAME
+from momlint.plan.design import (
+    OPERATOR,
+    Design,
+    Login,
+    Server,
+    application_login,
+    is_host_name,
+    link_login,
+    server_login,
+    servers_of,
+)
+from momlint.plan.nats.connections import Connection, Direction, Grant
+from momlint.plan.nats.plan import (
+    Cluster,
+    NatsPlan,
+    Supercluster,
+    application_denials,
+    client_settings,
+    left_out_connections,
+    nats_refusals,
+    rack_tag,
+)
+from momlint.prove.bridged.stores.streams import Source, Stream
 from momlint.tools.compose.nats_format_1 import plan_of_files
 from momlint.tools.compose.nats_jobs import Awaited, StreamLine, add_jobs
 from momlint.tools.compose.numbers import Numbers

@@ -7,15 +7,14 @@ import re
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 
-from momlint.analysers.bridged.plan.design import Design, Refusal
-from momlint.analysers.bridged.plan.nats.earlier import DOMAIN, STREAM
-from momlint.analysers.bridged.plan.nats.plan import NatsPlan
-from momlint.analysers.bridged.plan.servers import servers_of
 from momlint.base.phrasing import listed
 from momlint.deployments.plans.items import NEW_FOLDER
 from momlint.deployments.plans.nats_items import server_values, stream_values
 from momlint.model.facts.nats_settings import SYSTEM_ACCOUNT_NAME
 from momlint.model.recorded_plan import RecordedPlan, Values
+from momlint.plan.design import Design, Refusal, servers_of
+from momlint.plan.nats.connections import DOMAIN, STREAM
+from momlint.plan.nats.plan import NatsPlan
 from momlint.tools.compose.numbers import Numbers
 from momlint.tools.compose.project import Refused
 

@@ -6,10 +6,10 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Literal, NamedTuple
 
-from momlint.analysers.bridged.plan.logins import OPERATOR
 from momlint.model.facts.images import NATS_BOX
 from momlint.model.facts.nats_names import UniqueNames
 from momlint.model.written_files import WAITING_SCRIPT
+from momlint.plan.design import OPERATOR
 from momlint.tools.compose.project import AUTHORITY_PATH, Certificate, Mount, Project, Service
 from momlint.tools.compose.text import comment, rendered
 

@@ -14,7 +14,7 @@ import yaml
 from momlint.base.access import read_regular
 from momlint.base.errors import UsageError
 from momlint.base.gitignore import is_left_out_of_clone
-from momlint.lint.options import Options
+from momlint.checking.options import Options
 from momlint.model.topology.load import LoadedTopology
 from momlint.model.written_files import COMPOSE_FILE, LIST_FILE
 from momlint.readers.formats.compose import MAIN_NAMES

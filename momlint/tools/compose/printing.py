@@ -13,14 +13,12 @@ from itertools import chain, count
 from types import ModuleType
 from typing import Final
 
-from momlint.analysers.bridged.plan.design import Design, Refusal
-from momlint.analysers.bridged.plan.logins import Login
-from momlint.analysers.bridged.plan.servers import all_servers, host_refusals
 from momlint.base.access import work_tree_of
 from momlint.findings.masking import mask
 from momlint.model.facts.images import BUSYBOX
 from momlint.model.topology.digest import digest_of_design
 from momlint.model.written_files import COMPOSE_FILE, LIST_FILE
+from momlint.plan.design import Design, Login, Refusal, all_servers, host_refusals
 from momlint.tools.compose.labels import labelled
 from momlint.tools.compose.numbers import Numbers
 from momlint.tools.compose.project import (

@@ -6,10 +6,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final, Literal, NamedTuple, TypeAlias
 
-from momlint.analysers.bridged.plan.design import Refusal
-from momlint.analysers.bridged.plan.logins import Login
 from momlint.deployments.plans.items import Item, Kind
 from momlint.findings.settings import Setting
+from momlint.plan.design import Login, Refusal
 
 #: What a service waits for in another one.
 Condition: TypeAlias = Literal["service_started", "service_healthy", "service_completed_successfully"]

@@ -8,21 +8,28 @@ from dataclasses import replace
 from itertools import pairwise
 from typing import Final
 
-from momlint.analysers.bridged.plan.design import Design, Refusal
-from momlint.analysers.bridged.plan.foreign_keys import is_left_out
-from momlint.analysers.bridged.plan.logins import OPERATOR, Login, application_login, server_login
-from momlint.analysers.bridged.plan.rabbitmq.definitions import Plan
-from momlint.analysers.bridged.plan.rabbitmq.links import PlannedLink, planned_links
-from momlint.analysers.bridged.plan.rabbitmq.objects import Definitions, Uris, free_name
-from momlint.analysers.bridged.plan.rabbitmq.permissions import permissions_of, reserved_endings
-from momlint.analysers.bridged.plan.rabbitmq.refusals import design_refusals, link_refusals, plan_refusals
-from momlint.analysers.bridged.plan.servers import Server, all_servers, servers_of
 from momlint.base.phrasing import counted, listed
 from momlint.deployments.plans.items import Item, Kind
 from momlint.deployments.plans.rabbitmq_items import BrokerItems, added_nodes, retired_objects
 from momlint.deployments.plans.rabbitmq_routes import DurableRoutes
 from momlint.model.facts.images import RABBITMQ
 from momlint.model.topology.exchanges import Exchanges, exchanges_of
+from momlint.plan.design import (
+    OPERATOR,
+    Design,
+    Login,
+    Refusal,
+    Server,
+    all_servers,
+    application_login,
+    is_left_out,
+    server_login,
+    servers_of,
+)
+from momlint.plan.rabbitmq.definitions import Plan, permissions_of, reserved_endings
+from momlint.plan.rabbitmq.links import PlannedLink, planned_links
+from momlint.plan.rabbitmq.objects import Definitions, Uris, free_name
+from momlint.plan.rabbitmq.settings import design_refusals, link_refusals, plan_refusals
 from momlint.tools.compose.numbers import Numbers
 from momlint.tools.compose.project import (
     AUTHORITY_PATH,

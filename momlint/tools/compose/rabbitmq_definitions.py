@@ -6,11 +6,9 @@ import json
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from momlint.analysers.bridged.plan.design import Design
-from momlint.analysers.bridged.plan.logins import OPERATOR, Login
-from momlint.analysers.bridged.plan.rabbitmq.objects import Definitions, Parameter, Uris
-from momlint.analysers.bridged.plan.rabbitmq.permissions import permissions_of
-from momlint.analysers.bridged.plan.servers import servers_of
+from momlint.plan.design import OPERATOR, Design, Login, servers_of
+from momlint.plan.rabbitmq.definitions import permissions_of
+from momlint.plan.rabbitmq.objects import Definitions, Parameter, Uris
 from momlint.tools.compose.project import AUTHORITY_PATH, PLACEHOLDER_PASSWORD, Certificate
 
 TLS_PORT: Final = 5671

@@ -9,20 +9,6 @@ from typing import Any, Final
 
 import yaml
 
-from momlint.analysers.bridged.plan.design import Design, Refusal
-from momlint.analysers.bridged.plan.logins import OPERATOR
-from momlint.analysers.bridged.plan.rabbitmq.definitions import SHOVEL_PLUGIN, cluster_name
-from momlint.analysers.bridged.plan.rabbitmq.objects import (
-    Binding,
-    Definitions,
-    Exchange,
-    Parameter,
-    Policy,
-    Queue,
-    QueueUse,
-    unescaped,
-)
-from momlint.analysers.bridged.plan.servers import servers_of
 from momlint.deployments.plans.comparison import next_record
 from momlint.deployments.plans.items import NEW_FOLDER, Item
 from momlint.deployments.plans.rabbitmq_items import BrokerItems
@@ -32,6 +18,9 @@ from momlint.model.network.topics import words_of
 from momlint.model.recorded_plan import RecordedPlan
 from momlint.model.topology.exchanges import DEFAULT_EXCHANGE, Address
 from momlint.model.written_files import COMPOSE_FILE
+from momlint.plan.design import OPERATOR, Design, Refusal, servers_of
+from momlint.plan.rabbitmq.definitions import SHOVEL_PLUGIN, cluster_name
+from momlint.plan.rabbitmq.objects import Binding, Definitions, Exchange, Parameter, Policy, Queue, QueueUse, unescaped
 from momlint.tools.compose.numbers import Numbers
 from momlint.tools.compose.project import Refused
 from momlint.tools.compose.rabbitmq_definitions import PLAIN_PORT

@@ -6,10 +6,10 @@ import os
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from momlint.analysers.bridged.plan.design import Design
 from momlint.deployments.plans.comparison import Change, changes_of, next_record
 from momlint.model.topology.digest import digest_of_design
 from momlint.model.written_files import COMPOSE_FILE, FileList, digest
+from momlint.plan.design import Design
 from momlint.tools.compose.common_items import common_items, common_kinds, product_refusals
 from momlint.tools.compose.earlier_plan import earlier_plan
 from momlint.tools.compose.folder import Conflicts, Folder, Update

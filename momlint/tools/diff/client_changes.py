@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 
-from momlint.analysers.bridged.answers.clients import Clients
+from momlint.answers.bridged.clients import Clients
 from momlint.base.phrasing import listed
 from momlint.findings.change_records import ChangedLine, ClientCause, ClientChange, ClientKind, TopicDescription
 from momlint.findings.verdict import Condition, Standing

@@ -9,8 +9,8 @@ from collections.abc import Iterator, Sequence
 from functools import cached_property
 from typing import NamedTuple
 
-from momlint.analysers.bridged.answers.comparison import VersionComparison
-from momlint.analysers.explanations import Explanation
+from momlint.answers.bridged.difference import VersionComparison
+from momlint.answers.records import Explanation
 from momlint.findings import Place
 from momlint.findings.change_records import ChangedLine, ClientChange, ClientKind
 from momlint.findings.verdict import Standing

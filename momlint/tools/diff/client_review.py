@@ -13,7 +13,7 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Seq
 from functools import partial
 from typing import NamedTuple, TypeAlias
 
-from momlint.analysers.bridged.answers.comparison import VersionComparison
+from momlint.answers.bridged.difference import VersionComparison
 from momlint.findings.change_records import CLIENT_KINDS, ClientChange
 from momlint.model.facts.clients import ClientHop
 from momlint.model.topology import Topology as ResolvedTopology

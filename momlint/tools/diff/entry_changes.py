@@ -5,8 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Literal
 
-from momlint.comparison.promises.acknowledged import exposed_writes
-from momlint.comparison.promises.failures import link_keys
+from momlint.comparison.promises.failures import exposed_writes, link_keys
 from momlint.comparison.promises.weakening import weaker_promises
 from momlint.findings.change_records import ChangedLine, EntryChange, WeakerPromise
 from momlint.model.topology.written_entries import broker_entries, written_entries

@@ -13,7 +13,7 @@ from functools import cache
 
 from momlint.base.columns import indent_of
 from momlint.findings.change_records import FactChange
-from momlint.revisions.edited_lines import line_blocks
+from momlint.source.revisions.hunks import line_blocks
 from momlint.tools.diff.matching import RepositoryVersion
 
 _WORD = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|[0-9]+")

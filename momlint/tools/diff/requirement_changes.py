@@ -6,10 +6,9 @@ from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import cached_property
 
-from momlint.analysers.answers import VIOLATIONS, Scenario, Status
-from momlint.analysers.bridged.answers.clients import ViolatedEnd, violated_ends
-from momlint.analysers.bridged.answers.route_statuses import NamedRoute, RouteStatuses
-from momlint.analysers.bridged.answers.routes import BridgedAnswers
+from momlint.answers.bridged.clients import ViolatedEnd, violated_ends
+from momlint.answers.bridged.results import NamedRoute, RouteStatuses
+from momlint.answers.bridged.routes import BridgedAnswers
 from momlint.findings import Severity
 from momlint.findings.change_records import (
     ChangedLine,
@@ -19,6 +18,7 @@ from momlint.findings.change_records import (
     TopicDescription,
 )
 from momlint.findings.verdict import State
+from momlint.model.failures import VIOLATIONS, Scenario, Status
 from momlint.model.topology import Topology as ResolvedTopology
 from momlint.tools.flow.evaluation import EvaluatedRequirement, Evaluation
 from momlint.tools.flow.topology import OpenedTopology

@@ -13,14 +13,14 @@ from dataclasses import replace
 from types import MappingProxyType
 from typing import NamedTuple, TypeVar
 
-from momlint.analysers.answers import ANSWER_SECONDS
-from momlint.analysers.bridged.answers.comparison import VersionComparison
+from momlint.answers.bridged.difference import VersionComparison
 from momlint.base.clock import limited
 from momlint.base.errors import TooLarge
 from momlint.base.phrasing import listed
 from momlint.findings import Report
 from momlint.findings.change_records import FLOW_KINDS, ClientChange, DeploymentChanges, FlowChange, Review
 from momlint.findings.verdict import State
+from momlint.model.failures import ANSWER_SECONDS
 from momlint.tools.diff.backlog_changes import backlog_changes
 from momlint.tools.diff.client_review import ClientReview, WorkingLinks, in_order
 from momlint.tools.diff.content import content_changes, message_changes
@@ -211,7 +211,7 @@ def _compare_routed(
     result: Review,
     progress: Callable[[str], None],
 ) -> None:
-    from momlint.analysers.routed.difference import compare
+    from momlint.answers.routed.difference import compare
 
     compared = compare(old.topology, new.topology, progress, result.colour, faults.witnesses() if faults else ())
     section.routed.append(replace(compared, labels=entry_labels(old, new) if compared.changes else {}))

@@ -8,15 +8,20 @@ from dataclasses import replace
 from functools import partial
 from typing import NamedTuple
 
-from momlint.analysers.bridged.answers.store_levels import StoreLevels
-from momlint.analysers.stores.declared import declared_outages
-from momlint.analysers.stores.domains import domain_outages, judge_store
-from momlint.analysers.stores.outages import placement_of, stopping_failure
-from momlint.analysers.stores.strength import Strength, product_stores, strength_of
-from momlint.comparison.promises.acknowledged import exposed_writes
+from momlint.answers.bridged.stores import StoreLevels
+from momlint.comparison.promises.failures import exposed_writes
 from momlint.findings.change_records import StoreChange
 from momlint.model.facts.stores import Cluster, Location, Store
 from momlint.model.topology.resolved import Tolerate, Topology
+from momlint.prove.stores.domains import domain_outages, judge_store
+from momlint.prove.stores.outages import (
+    Strength,
+    declared_outages,
+    placement_of,
+    product_stores,
+    stopping_failure,
+    strength_of,
+)
 from momlint.tools.flow.topology import OpenedTopology
 
 #: The failures that a store should still survive if the deployment declares no ``tolerate``.

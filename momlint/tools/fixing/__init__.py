@@ -1,7 +1,7 @@
 """Finds the smallest edits that fix a deployment or topology, verifies them, and applies them as text patches.
 
 Start with `momlint.tools.fixing.fixer`, which runs the steps of ``momlint fix``. `momlint.tools.fixing.bridged` and
-`momlint.tools.fixing.routed` search for the edits, `momlint.tools.fixing.acceptance` accepts or rejects them, and
+`momlint.tools.fixing.routed` search for the edits, `momlint.tools.fixing.trials` accepts or rejects them, and
 `momlint.tools.fixing.writers` edits the files. Before them, `momlint.tools.fixing.values` corrects hosts, ports and the
 names of settings in Compose and Kubernetes deployments.
 

@@ -2,10 +2,10 @@
 
 Each pass takes three steps, and the passes repeat until nothing changes:
 
-1. `momlint.tools.fixing.repairing` applies the repairs that loop and duplicate findings carry.
-2. `momlint.tools.fixing.correcting` corrects the typos and wrong directions behind undelivered messages. In a
-   topology file, `momlint.tools.fixing.root_causes` has already done that.
-3. `momlint.tools.fixing.smallest` searches for the smallest set of the other candidate edits.
+1. `momlint.tools.fixing.bridged` applies the repairs that loop and duplicate findings carry.
+2. `momlint.tools.fixing.corrections` corrects the typos and wrong directions behind undelivered messages. In a
+   topology file, `momlint.tools.fixing.corrections` has already done that.
+3. `momlint.tools.fixing.candidates` searches for the smallest set of the other candidate edits.
 
 A *state* is a `Snapshot`: one version of the files, with its findings. Nothing is written to disk here.
 
@@ -15,39 +15,79 @@ Mosquitto and VerneMQ, RabbitMQ's ``ack-mode`` and policy pattern, and ActiveMQ'
 - an MQTT bridge whose overlapping filters differ in QoS, or in EMQX and NanoMQ a direction with several QoS levels;
 - a shovel that consumes a queue, an ActiveMQ connector that lists queues, or an Artemis core bridge;
 - a NATS route or gateway, or a MirrorMaker flow that synchronises group offsets.
+
+Apply the repairs that the help lines of loop and duplicate findings describe.
+
+Write edits to a bridged topology, read the result again, and reject it if it is unsafe.
+
+A fix of a loop or a duplicate obeys these rules:
+
+- Every message, also from an external broker, still reaches the same brokers under the same name. If you declare
+  publications or subscriptions, only that traffic must remain, unless links differ in their guarantees or forward
+  queues, or the input is incomplete.
+- A fix removes nothing from a link with a standby address, and keeps guarantees such as QoS, TLS and persistent
+  sessions.
+- A fix moves no traffic from a sound link to one that may not deliver, such as a bridge with a wrong port.
+- A fix neither edits nor relies on a link that momlint cannot fully evaluate. An unsupported setting protects its
+  bridge in Mosquitto, and all links of the file in other products. With hop limits, any unread input prevents a fix.
+
+Turns equal edits to all matches of a shared entry of ``links`` into one edit to that entry.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from typing import TYPE_CHECKING
 
 from momlint.base.phrasing import counted
 from momlint.base.rule_files import traits_of
-from momlint.lint.trials.comparison import UNDELIVERED, key_of
+from momlint.checking.advice.trials import UNDELIVERED, key_of
+from momlint.findings import Finding, Place, Repair, RepairEdit
+from momlint.model.topology.rewriting import route_of, written_match
+from momlint.model.units import first_file
 from momlint.source.patching import Unpatchable
-from momlint.source.writer import UnsupportedEdit
-from momlint.tools.fixing.acceptance import (
+from momlint.source.template_variables import unknown_names
+from momlint.source.writer import EditSite, UnsupportedEdit
+from momlint.tools.fixing.candidates import (
+    MAX_TRIALS,
+    CandidateFix,
+    CandidateSetResult,
+    FixSearch,
+    FixStep,
+    Size,
+    candidates,
+)
+from momlint.tools.fixing.corrections import apply_corrections, is_searched
+from momlint.tools.fixing.trials import (
+    MAX_PASSES,
     SINGLE_POINT_OF_FAILURE,
     UNUSED_SUPPRESSIONS,
+    FixTrials,
+    Snapshot,
     first_regression,
     ignored_codes,
     is_better,
+    loses,
+    measure,
+    refuse_templated,
 )
-from momlint.tools.fixing.candidates import CandidateFix, candidates
-from momlint.tools.fixing.checker import Snapshot
-from momlint.tools.fixing.correcting import apply_corrections
-from momlint.tools.fixing.deliveries import measure
-from momlint.tools.fixing.link_changes import apply_candidates
-from momlint.tools.fixing.repairing import apply_repairs
-from momlint.tools.fixing.root_causes import is_searched
-from momlint.tools.fixing.shared_entries import folded_candidates
-from momlint.tools.fixing.smallest import MAX_TRIALS, CandidateSetResult, FixSearch, Size
-from momlint.tools.fixing.trials import MAX_PASSES, FixTrials
+from momlint.tools.fixing.writers import writer_for
+
+if TYPE_CHECKING:
+    from momlint.model.topology.load import LoadedTopology
+
 
 #: Larger topologies get fewer trials: the total budget in analysis steps, and the minimum number of trials.
 _WORK, _MIN_TRIALS = 80_000, 24
 #: The maximum number of notes about unfixed findings.
 _MAX_NOTES = 50
+
+#: The maximum number of repairs in one pass.
+_MAX_REPAIRS = 100
+
+#: These edits correct the text of a filter, which is the same in every match.
+_FOR_ALL_MATCHES = ("end_prefix", "move_before")
 
 
 class BridgedFixer:
@@ -174,3 +214,189 @@ def _score(state: Snapshot, number: int) -> tuple[int, int]:
     topology = state.opened.topologies[number].topology
     finding_count = sum(finding.code != SINGLE_POINT_OF_FAILURE for finding in state.findings)
     return finding_count, 0 if topology is None else measure(topology).faults
+
+
+def apply_repairs(trials: FixTrials, state: Snapshot, reasons: dict[tuple[object, ...], str]) -> Snapshot:
+    """Apply repairs one at a time, because each can invalidate the others. Record refusals in `reasons`."""
+    for _ in range(_MAX_REPAIRS):
+        skipped = reasons.keys() | trials.left_to_author
+        finding = next((other for other in state.findings if other.repair and key_of(other) not in skipped), None)
+        if finding is None:
+            break
+        try:
+            state = _repair_fully(trials, state, finding)
+        except Unpatchable as reason:
+            reasons[key_of(finding)] = str(reason)
+    return state
+
+
+def _repair_fully(trials: FixTrials, start: Snapshot, finding: Finding) -> Snapshot:
+    """Repair a finding and the faults that it concealed, or raise `Unpatchable`."""
+    state = start
+    for _ in range(_MAX_REPAIRS):
+        state = _repair(trials, state, finding)
+        if is_better(start.findings, state.findings, UNUSED_SUPPRESSIONS):
+            return state
+        by_severity = sorted(state.findings, key=lambda candidate: candidate.severity.rank)
+        revealed = first_regression(start.findings, by_severity, UNUSED_SUPPRESSIONS)
+        if revealed is None:
+            break
+        if revealed.repair is None or not revealed.repair.edits:
+            raise Unpatchable(f"the fix would lead to {revealed.code}: {revealed.message}")
+        finding = revealed
+    raise Unpatchable("the finding remains after the edit")
+
+
+def _repair(trials: FixTrials, state: Snapshot, finding: Finding) -> Snapshot:
+    repair = finding.repair
+    if repair is None or not repair.edits:
+        raise Unpatchable(finding.help)
+    number, steps = _steps(state, repair)
+    steps = _with_other_matches(state, number, steps)
+    # A file that another deployment reads may change only if that deployment needs the same edits.
+    for other, files in trials.checker.sharing(trials.unit, {step.site.file for step in steps}):
+        other_state = trials.checker.check(other, state.contents)
+        repairs = (
+            _steps(other_state, other_finding.repair)[1]
+            for other_finding in other_state.findings
+            if other_finding.repair
+        )
+        if _within(steps, files) not in [_within(other_steps, files) for other_steps in repairs]:
+            raise Unpatchable(f"{min(files)} is shared with {first_file(other)}, where this fix is not verified")
+    return apply_candidates(trials, state, number, [CandidateFix(state.findings.index(finding), steps)])
+
+
+def _with_other_matches(state: Snapshot, number: int, steps: tuple[FixStep, ...]) -> tuple[FixStep, ...]:
+    """Add the equal edits that other findings need in the same shared entries."""
+    loaded = state.opened.topologies[number]
+    shared = {at_entry(loaded, step) for step in steps} - {None}
+    if not shared:
+        return steps
+    extended = list(steps)
+    for finding in state.findings:
+        for repeat in (finding, *finding.repeats):
+            if repeat.repair and repeat.repair.topology == loaded.index:
+                extended += [step for step in _steps(state, repeat.repair)[1] if at_entry(loaded, step) in shared]
+    return tuple(dict.fromkeys(extended))
+
+
+def _within(steps: tuple[FixStep, ...], files: set[str]) -> set[object]:
+    """Return the edits to `files`, in a form that does not depend on the deployment.
+
+    Only the first three fields of an `EditSite` are kept: its file, span and direction.
+    """
+    return {
+        (
+            step.site[:3],
+            step.act,
+            *(argument[:3] if isinstance(argument, EditSite) else argument for argument in step.args),
+        )
+        for step in steps
+        if step.site.file in files
+    }
+
+
+def _steps(state: Snapshot, repair: Repair) -> tuple[int, tuple[FixStep, ...]]:
+    """Return the index of the topology that a repair changes, and the file edits that apply the repair."""
+    number = [loaded.index for loaded in state.opened.topologies].index(repair.topology)
+    return number, tuple(_step(state.opened.topologies[number], edit) for edit in repair.edits)
+
+
+def _step(loaded: LoadedTopology, edit: RepairEdit) -> FixStep:
+    def site(place: Place) -> EditSite:
+        return EditSite(*loaded.locate(place)[:2], edit.outward, *route_of(place))
+
+    if edit.counter:
+        return FixStep(site(edit.place), edit.act, (edit.hops, edit.counter), edit.text)
+    if edit.into is not None:
+        return FixStep(site(edit.into), edit.act, (site(edit.place),), edit.text)
+    return FixStep(site(edit.place), edit.act, () if edit.hops is None else (edit.hops,), edit.text)
+
+
+def apply_candidates(trials: FixTrials, state: Snapshot, number: int, several: Sequence[CandidateFix]) -> Snapshot:
+    """Apply candidates to the topology with index `number` and check it. Raise `Unpatchable` to refuse them."""
+    loaded = state.opened.topologies[number]
+    rewriting = trials.rewriting(state, loaded)
+    steps = folded(loaded, (step for candidate in several for step in candidate.steps))
+    for site, act, args, _ in steps:
+        getattr(writer_for(rewriting, site.file), act)(site, *args)
+    patched = rewriting.made()
+    if not patched:
+        raise Unpatchable("no reliable automatic fix is available")
+    # A removed connection takes its credential placeholders with it.
+    for file in sorted(patched.keys() & {step.site.file for step in steps if step.act not in ("disconnect", "join")}):
+        old, new = rewriting.patches(file).text.text, patched[file].decode("utf-8", "replace")
+        if lost := (Counter(unknown_names(old)) - Counter(unknown_names(new))).keys() - {"topic", "payload"}:
+            raise Unpatchable(f"the fix would overwrite the placeholder `{min(lost)}`")
+    for file, data in patched.items():
+        refuse_templated(rewriting.patches(file).text.text, data.decode("utf-8-sig"))
+    if trials.checker.empties(trials.unit, patched):
+        raise Unpatchable("the fix would remove the last broker setting of a file; edit or delete the file yourself")
+    contents = {**state.contents, **patched}
+    opened = trials.checker.open(trials.unit, contents)
+    # Compare deliveries first, because that is much faster than a full check.
+    before = loaded.topology
+    after = opened.topologies[number].topology if len(opened.topologies) > number else None
+    if before is None or after is None or loses(before, after):
+        raise Unpatchable("the candidate fix would stop messages that are delivered now")
+    changes = (*state.changes, *((step.site.file, step.description) for step in dict.fromkeys(steps)))
+    return trials.checker.check(trials.unit, contents, opened=opened)._replace(changes=changes)
+
+
+def at_entry(loaded: LoadedTopology, step: FixStep) -> FixStep | None:
+    """Return the same edit to the shared entry, without its description. Return None if the link has its own entry."""
+    site = _written_site(loaded, step.site)
+    if site is None:
+        return None
+    if step.act == "remove_forwarding":
+        site = site._replace(outward=step.site.outward)
+    args = [_written_site(loaded, arg) or arg if isinstance(arg, EditSite) else arg for arg in step.args]
+    return FixStep(site, step.act, tuple(args))
+
+
+def folded(loaded: LoadedTopology, steps: Iterable[FixStep]) -> list[FixStep]:
+    """Replace each edit that all matches of an entry need. The writer refuses an edit to only some of them."""
+    result = []
+    by_edit: dict[FixStep, list[FixStep]] = defaultdict(list)
+    for step in steps:
+        if shared := at_entry(loaded, step):
+            by_edit[shared].append(step)
+        else:
+            result.append(step)
+    if not by_edit or loaded.topology is None:
+        return result
+    totals = Counter(route_of(loaded.origins.written(link.place)) for link in loaded.topology.links)
+    for shared, alike in by_edit.items():
+        total = totals[shared.site.document, shared.site.path[:2]]
+        if shared.act in _FOR_ALL_MATCHES or len({step.site.path[:2] for step in alike}) == total:
+            text = alike[0].text
+            if alike[-1].text != text:
+                text += f", and do the same for all {total:,} links of its entry"
+            result.append(shared._replace(text=text))
+        else:
+            result += alike
+    return result
+
+
+def folded_candidates(loaded: LoadedTopology, candidates: Iterable[CandidateFix]) -> list[CandidateFix]:
+    """Fold the edits of each candidate, and remove those to single matches.
+
+    One candidate for each finding keeps such edits, so that the writer's refusal explains the finding.
+    """
+    writable: dict[tuple[FixStep, ...], CandidateFix] = {}
+    refused: dict[int, CandidateFix] = {}
+    for candidate in candidates:
+        steps = folded(loaded, candidate.steps)
+        allowed = tuple(step for step in steps if at_entry(loaded, step) is None)
+        if allowed:
+            writable.setdefault(allowed, candidate._replace(steps=allowed))
+        if len(allowed) < len(steps):
+            refused.setdefault(candidate.finding, candidate)
+    return [*writable.values(), *refused.values()]
+
+
+def _written_site(loaded: LoadedTopology, site: EditSite) -> EditSite | None:
+    place = written_match(loaded, site.document, site.path)
+    if place is None or place.section != "links":
+        return None
+    return EditSite(*loaded.locate_entry(place)[:2], None, *route_of(place))

@@ -12,28 +12,24 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from momlint.base.access import reason
+from momlint.checking import Options
+from momlint.checking.advice.trials import Comparison
+from momlint.checking.reading import units_of
 from momlint.findings import Finding, Span
 from momlint.findings.masking import unmasked
 from momlint.findings.masking.lengths import before_masks
 from momlint.findings.masking.text import words_in
 from momlint.findings.masking.understood import excerpt_lines
 from momlint.findings.masking.unread import texts_of
-from momlint.lint import Options
-from momlint.lint.trials.comparison import Comparison
 from momlint.model.units import first_file
-from momlint.tools.fixing.acceptance import is_better
 from momlint.tools.fixing.bridged import BridgedFixer
-from momlint.tools.fixing.checker import Checker, Snapshot
-from momlint.tools.fixing.cleanup import clean_up
-from momlint.tools.fixing.root_causes import fix_root_causes
+from momlint.tools.fixing.corrections import clean_up, fix_root_causes
 from momlint.tools.fixing.routed import fix_routed
-from momlint.tools.fixing.trials import FixTrials
-from momlint.tools.fixing.value_trials import ValueFix, key_and_line
-from momlint.tools.fixing.values import ValueFixer
-from momlint.units.listing import units_of
+from momlint.tools.fixing.trials import Checker, FixTrials, Snapshot, is_better
+from momlint.tools.fixing.values import ValueFix, ValueFixer, key_and_line
 
 if TYPE_CHECKING:
-    from momlint.lint import Unit
+    from momlint.checking import Unit
 
 
 @dataclass(slots=True)

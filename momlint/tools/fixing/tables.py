@@ -21,10 +21,10 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from momlint.analysers.routed.overlay.form import NO_HOP
-from momlint.analysers.routed.overlay.towards import DestinationPaths
-from momlint.analysers.solving.limits import SolverLimits
 from momlint.base.rendering import template
+from momlint.model.routed.form import NO_HOP
+from momlint.prove.routed.next_hops.routing import DestinationPaths
+from momlint.solvers.sessions import SolverLimits
 
 
 class ExistingRoute(NamedTuple):
@@ -175,7 +175,7 @@ class RouteSolver:
 
     def changes(self, limits: SolverLimits) -> list[RouteChange] | None:
         """Return the fewest route changes, or None if no change works. Raise `GaveUp` at a solver limit."""
-        from momlint.analysers.solving.optimising import optimum
+        from momlint.solvers.with_z3 import optimum
 
         text = self.script()
         names = [hop.symbol for hops in self._hops.values() for hop in hops.values()]

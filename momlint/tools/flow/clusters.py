@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, NamedTuple
 
-from momlint.analysers.stores.strength import product_stores, strength_of
 from momlint.base.phrasing import counted
 from momlint.model.opened import real_location
+from momlint.prove.stores.outages import product_stores, strength_of
 
 if TYPE_CHECKING:
     from momlint.model.facts.stores import Cluster, Store

@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import TYPE_CHECKING, NamedTuple
 
-from momlint.analysers.catalogue import rule_name
 from momlint.base.phrasing import reason_of
+from momlint.findings.catalogue import rule_name
 from momlint.findings.meaning import LinkEffect
 from momlint.findings.verdict import Condition, Standing
 from momlint.model.network.faulty_links import FaultyLinks

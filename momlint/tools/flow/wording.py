@@ -1,18 +1,18 @@
-"""Describes the records of `momlint.analysers.answers` in words, for ``trace``, ``why``, ``view`` and the editor."""
+"""Describes the records of `momlint.model.failures` in words, for ``trace``, ``why``, ``view`` and the editor."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING
 
-from momlint.analysers.answers import describe_uplinks
 from momlint.base.decimals import written
 from momlint.base.phrasing import arrow, counted, joined, listed
+from momlint.model.failures import describe_uplinks
 from momlint.report.changes import describe_overruns
 
 if TYPE_CHECKING:
-    from momlint.analysers.answers import Move, RouteAnswer, Stop, Walk
-    from momlint.analysers.explanations import Sharing
+    from momlint.answers.records import Sharing
+    from momlint.model.failures import Move, RouteAnswer, Stop, Walk
     from momlint.model.topology import Topology
 
 

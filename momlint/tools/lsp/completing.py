@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
 from momlint.model.topology.spellings import WRITTEN_SCENARIO_PATHS
 from momlint.source import Node, ScalarNode, SequenceNode, read_source
-from momlint.tools.fixing.refactor.names import (
+from momlint.tools.fixing.renaming import (
     BROKER_ROUTES,
     COLOUR_ROUTES,
     DECLARING_ROUTES,
@@ -22,8 +22,8 @@ from momlint.tools.fixing.refactor.names import (
     TOPIC_ROUTES,
     Route,
     scalars,
+    written,
 )
-from momlint.tools.fixing.refactor.renaming import written
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology

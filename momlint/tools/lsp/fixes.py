@@ -7,10 +7,10 @@ from dataclasses import dataclass
 
 from momlint.base.phrasing import counted
 from momlint.base.rule_files import traits_of
+from momlint.checking import Options, Unit
 from momlint.findings import Finding
-from momlint.lint import Options, Unit
 from momlint.source.patching import Patches, Unpatchable
-from momlint.tools.fixing.cleanup import remove_comment
+from momlint.tools.fixing.corrections import remove_comment
 from momlint.tools.fixing.fixer import Fixer
 
 

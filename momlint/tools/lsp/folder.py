@@ -12,28 +12,26 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any
 
-from momlint.analysers.registry import complete
 from momlint.base.access import configured_folder
 from momlint.base.drives import nearness
 from momlint.base.errors import UsageError
+from momlint.checking import Options, analyse_and_adjust, guarded, merge
+from momlint.checking.pipeline import lint_unit
+from momlint.checking.reading import affected_by, open_unit, units_of
 from momlint.findings import Report
-from momlint.lint import Options, analyse_and_adjust, guarded, merge
-from momlint.lint.units import lint_unit
 from momlint.model.units import first_file
 from momlint.readers.inputs.discovery import discover
 from momlint.readers.inputs.discovery.written_folders import written_folders
 from momlint.readers.inputs.kinds import TOPOLOGY, classify
-from momlint.run.arguments import Arguments
-from momlint.run.config import Config
-from momlint.run.options import config_of, exclusion
+from momlint.rules.analysers import complete
+from momlint.run.options import Arguments, config_of, exclusion
+from momlint.run.settings import Config
 from momlint.source.readers import Readings, read_any
-from momlint.tools.fixing.refactor.names import NameOccurrence, uses
+from momlint.tools.fixing.renaming import NameOccurrence, uses
 from momlint.tools.lsp.texts import EditorText
-from momlint.units.listing import affected_by, units_of
-from momlint.units.opening import open_unit
 
 if TYPE_CHECKING:
-    from momlint.lint import Unit
+    from momlint.checking import Unit
     from momlint.model.opened import Opened
     from momlint.model.topology.load import LoadedTopology
 

@@ -4,16 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from momlint.analysers.answers import Route, RouteAnswer, describe_uplinks
-from momlint.analysers.catalogue import Rule
-from momlint.analysers.scopes import described_level
 from momlint.base.errors import InputTooLarge
 from momlint.base.nouns import BROKER
 from momlint.base.phrasing import arrow, counted, listed
 from momlint.findings import Finding
+from momlint.findings.catalogue import Rule
 from momlint.model.facts.stores import ClusterMember
+from momlint.model.failures import Route, RouteAnswer, describe_uplinks
 from momlint.model.topology.membership import declared_members
 from momlint.model.topology.resolved import Topology
+from momlint.rules.wording import described_level
 from momlint.source.node_names import sought_noun
 from momlint.tools.flow.wording import names_of
 
@@ -116,7 +116,7 @@ def on_topic(topology: Topology, name: str) -> str:
 
 def _routed(topology: Topology, index: int) -> Iterator[str]:
     """Yield the hover paragraphs of a routed broker: its routes in normal operation, and its subscriptions."""
-    from momlint.analysers.routed.answers.routes import RoutedAnswers
+    from momlint.answers.routed.routes import RoutedAnswers
 
     answers = RoutedAnswers(topology)
     normal = answers.scenario()

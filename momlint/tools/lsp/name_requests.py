@@ -10,12 +10,11 @@ from collections.abc import Callable
 from lsprotocol import types as lsp
 from pygls.exceptions import JsonRpcException
 
+from momlint.checking import Unit
 from momlint.findings import Position, Span
-from momlint.lint import Unit
 from momlint.model.topology.keys.reference import TopologyKey
 from momlint.model.topology.load import LoadedTopology
-from momlint.tools.fixing.refactor.names import NameOccurrence
-from momlint.tools.fixing.refactor.renaming import RenameRefused, rename
+from momlint.tools.fixing.renaming import NameOccurrence, RenameRefused, rename
 from momlint.tools.lsp.completing import DeclaredNames, names_in, offers, word_before
 from momlint.tools.lsp.editor import Editor, range_of, uri_of
 from momlint.tools.lsp.keys import key_at

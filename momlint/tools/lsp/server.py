@@ -22,9 +22,9 @@ from pygls.lsp.server import LanguageServer
 
 from momlint.base.access import CONFIGURATIONS
 from momlint.base.errors import UsageError
+from momlint.checking import Options, Unit
 from momlint.findings import Finding, Report
 from momlint.findings.masking import mask
-from momlint.lint import Options, Unit
 from momlint.readers.products.registry import SUFFIXES
 from momlint.report.causes import by_cause
 from momlint.tools.lsp.editor import Editor, path_of, range_of, uri_of

@@ -10,7 +10,7 @@ from momlint.model.topology.spellings import WRITTEN_SCENARIO_PATHS
 from momlint.source.nodes import MappingEntry, MappingNode, ScalarNode, SequenceNode
 from momlint.source.patching import Unpatchable
 from momlint.source.quoting import yaml_list, yaml_name
-from momlint.tools.fixing.refactor.names import COLOUR_ROUTES, FAILING_ROUTES, scalars
+from momlint.tools.fixing.renaming import COLOUR_ROUTES, FAILING_ROUTES, scalars
 from momlint.tools.studio.request_values import InvalidField
 from momlint.tools.studio.written_fields import value_of
 

@@ -19,7 +19,7 @@ from momlint.model.topology.short_forms.broker_lists import KEY_OF_ROLE, broker_
 from momlint.model.topology.spellings import SCENARIO_KEYS, WRITTEN_SCENARIO_PATHS
 from momlint.source.nodes import MappingNode, ScalarNode, SequenceNode
 from momlint.source.patching import Unpatchable
-from momlint.tools.fixing.refactor.names import INNER_ROUTES, scalars
+from momlint.tools.fixing.renaming import INNER_ROUTES, scalars
 
 if TYPE_CHECKING:
     from momlint.findings import Place

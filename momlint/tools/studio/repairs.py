@@ -6,15 +6,14 @@ from collections.abc import Collection, Mapping
 from typing import TYPE_CHECKING
 
 from momlint.base.phrasing import joined
-from momlint.lint.trials.comparison import key_of
+from momlint.checking.advice.trials import key_of
 from momlint.source.patching import Patches, Unpatchable
-from momlint.tools.fixing.checker import Checker
-from momlint.tools.fixing.repairing import apply_repairs
-from momlint.tools.fixing.trials import FixTrials
+from momlint.tools.fixing.bridged import apply_repairs
+from momlint.tools.fixing.trials import Checker, FixTrials
 
 if TYPE_CHECKING:
+    from momlint.checking import Options
     from momlint.findings import Finding
-    from momlint.lint import Options
 
 
 def describe_repair(finding: Finding, editable: Collection[str]) -> str:

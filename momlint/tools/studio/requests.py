@@ -407,10 +407,9 @@ def _written_from_request(request: Mapping[str, Any], model: str, keys: Sequence
 
 def lost_specifications(before: Topology, after: Topology) -> list[int]:
     """Return the indices of the specifications that were valid before an edit and now name a removed element."""
-    from momlint.analysers.temporal.parse import parse
-    from momlint.analysers.temporal.resolve import resolve
-    from momlint.analysers.temporal.syntax import FormulaError
-    from momlint.analysers.temporal.vocabulary import names_of as vocabulary
+    from momlint.model.formulas.reading import resolve
+    from momlint.model.formulas.syntax import FormulaError, parse
+    from momlint.model.formulas.vocabulary import names_of as vocabulary
 
     if len(before.specs) != len(after.specs):
         return []

@@ -14,11 +14,11 @@ from typing import TYPE_CHECKING, Any, TypeAlias
 
 from momlint.base.phrasing import joined
 from momlint.base.writing import FileChanged, Rewrite, rewrite_files
+from momlint.checking.reading import units_of
 from momlint.findings.masking.text import map_strings, mask
 from momlint.report.causes import by_cause
 from momlint.source.patching import Unpatchable
-from momlint.tools.fixing.refactor.names import uses
-from momlint.tools.fixing.refactor.renaming import RenameRefused, applied, rename
+from momlint.tools.fixing.renaming import RenameRefused, applied, rename, uses
 from momlint.tools.studio.designs import open_design
 from momlint.tools.studio.document import Conflict, Document
 from momlint.tools.studio.editing import Editing
@@ -31,11 +31,10 @@ from momlint.tools.studio.requests import EditRequest, Renamed, lost_specificati
 from momlint.tools.studio.topic_renaming import rename_bridged_topic
 from momlint.tools.view.gathering import PageContent, PageOptions, SimulatedFailure, gather, open_unit, redraw
 from momlint.tools.view.page import data_of
-from momlint.units.listing import units_of
 
 if TYPE_CHECKING:
     from momlint.base.access import Access
-    from momlint.lint import Options
+    from momlint.checking import Options
     from momlint.model.opened import Opened
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.resolved import Link

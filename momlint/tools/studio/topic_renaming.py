@@ -13,8 +13,7 @@ from momlint.model.topology.covering import covers, is_impossible
 from momlint.model.topology.rewriting import require_own_entry
 from momlint.source.nodes import ScalarNode
 from momlint.source.patching import Unpatchable
-from momlint.tools.fixing.refactor.names import scalars, uses
-from momlint.tools.fixing.refactor.renaming import RenameEdit, applied, name_edits, written
+from momlint.tools.fixing.renaming import RenameEdit, applied, name_edits, scalars, uses, written
 from momlint.tools.studio.request_values import InvalidField
 
 if TYPE_CHECKING:

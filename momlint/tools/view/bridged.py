@@ -14,13 +14,13 @@ from collections import defaultdict
 from functools import partial
 from typing import TYPE_CHECKING
 
-from momlint.analysers.answers import Failure, Scenario
-from momlint.analysers.bridged.answers.patterns import PairAnswer, Patterns
-from momlint.analysers.bridged.answers.routes import BridgedAnswers
+from momlint.answers.bridged.patterns import PairAnswer, Patterns
+from momlint.answers.bridged.routes import BridgedAnswers
 from momlint.base.clock import cpu_seconds
 from momlint.base.phrasing import counted, joined
+from momlint.checking.requirements import without_broken_links
 from momlint.findings.masking import mask
-from momlint.lint.working_links import without_broken_links
+from momlint.model.failures import Failure, Scenario
 from momlint.report.causes import by_cause
 from momlint.tools.view.bridged_routes import BridgedRoutes, within
 from momlint.tools.view.damage import add_damage

@@ -11,14 +11,14 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, TypeVar
 
-from momlint.analysers.answers import Length, Route, RouteAnswer, Scenario, Walk
-from momlint.analysers.explanations import LostRoute, MessageQuery
+from momlint.answers.records import LostRoute, MessageQuery
 from momlint.base.clock import cpu_seconds, limited
 from momlint.base.decimals import written
 from momlint.base.errors import ReplayError, TooLarge
 from momlint.base.phrasing import joined
 from momlint.findings.masking import mask
 from momlint.findings.verdict import Condition, Standing, State
+from momlint.model.failures import Length, Route, RouteAnswer, Scenario, Walk
 from momlint.tools.flow.conditions import CheckedCondition
 from momlint.tools.view.conditions import HopConditions
 from momlint.tools.view.form import DrawnPath, Pair, PairDelivery, Picture, RouteEnd, SourceLocations
@@ -26,7 +26,7 @@ from momlint.tools.view.requirements import DRAWN, MAX_ALL_ROUTES, MAX_ROUTES, T
 from momlint.tools.view.results import LostMessage
 
 if TYPE_CHECKING:
-    from momlint.analysers.bridged.answers.routes import BridgedAnswers
+    from momlint.answers.bridged.routes import BridgedAnswers
     from momlint.findings import Finding
     from momlint.findings.verdict import RequirementState
     from momlint.model.topology.load import LoadedTopology

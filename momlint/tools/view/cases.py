@@ -9,11 +9,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, Final
 
-from momlint.analysers.answers import Length
-from momlint.analysers.scopes import described_level
 from momlint.base.rule_files import traits_of
 from momlint.findings.verdict import REQUIRED, State
+from momlint.model.failures import Length
 from momlint.model.topology.service_levels import has_service_levels, service_levels
+from momlint.rules.wording import described_level
 from momlint.tools.view.form import Picture
 from momlint.tools.view.requirements import is_over_budget
 from momlint.tools.view.results import DrawnRequirement, RequirementSummary, Result, WorstCase

@@ -11,11 +11,11 @@ from collections.abc import Mapping
 from itertools import islice
 from typing import TYPE_CHECKING, Final
 
-from momlint.analysers.content_routes import RouteCheck
 from momlint.base.clock import limited
 from momlint.base.rule_files import traits_of
 from momlint.findings.verdict import Condition, Standing
 from momlint.model.network.content import passage_of
+from momlint.rules.content import RouteCheck
 from momlint.tools.flow.conditions import CheckedCondition
 from momlint.tools.view.conditions import FORWARDS, HopConditions
 from momlint.tools.view.content_filters import filter_lines

@@ -22,17 +22,18 @@ from functools import partial
 from itertools import count
 from typing import TYPE_CHECKING, NamedTuple
 
-from momlint.analysers.registry import analysers_of, complete
 from momlint.base.access import reason
 from momlint.base.errors import InputTooLarge
 from momlint.base.read_cache import caching
 from momlint.base.table_limit import unless_large
+from momlint.checking import FileResult, Options, Unit, analyse_and_adjust, merge, reading
+from momlint.checking.reading import units_of
 from momlint.findings.masking.reports import as_printed
 from momlint.findings.verdict import State
-from momlint.lint import FileResult, Options, Unit, analyse_and_adjust, merge
 from momlint.model.opened import without_included
 from momlint.model.units import first_file
 from momlint.report.causes import by_cause
+from momlint.rules.analysers import analysers_of, complete
 from momlint.source.collector import collector_paused
 from momlint.tools.view.broker_sets import add_broker_sets
 from momlint.tools.view.cases import add_service_levels, add_worst_cases
@@ -46,8 +47,6 @@ from momlint.tools.view.merging import merged
 from momlint.tools.view.parts import add_parts
 from momlint.tools.view.requirements import records_of
 from momlint.tools.view.showing import Index, first_error, mark_faults, mark_routes
-from momlint.units import opening
-from momlint.units.listing import units_of
 
 if TYPE_CHECKING:
     from momlint.findings import Finding, Report
@@ -212,7 +211,7 @@ def open_unit(unit: Unit, options: Options, given: Mapping[str, bytes]) -> tuple
     Return the unit, or None, and any read errors.
     """
     try:
-        return opening.open_unit(unit, options.workspace(given), complete), []
+        return reading.open_unit(unit, options.workspace(given), complete), []
     except OSError as error:
         return None, [f"{first_file(unit)}: {reason(error)}"]
 

@@ -6,15 +6,15 @@ from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from momlint.lint import FileResult, Options
+    from momlint.checking import FileResult, Options
     from momlint.model.opened import Opened
     from momlint.model.topology.load import LoadedTopology
 
 
 def open_sample(file: str, options: Options, pairs: Iterable[Sequence[str]]) -> tuple[Opened, FileResult]:
     """Check a file by class. Open its network with the failing topics, and with some between each pair of brokers."""
-    from momlint.lint.checked_tables import check_tables
-    from momlint.lint.classes.samples import drawn_sample
+    from momlint.checking.checked_tables import check_tables
+    from momlint.checking.large_tables.commands import drawn_sample
 
     result, opened, catalogue = check_tables(file, options)
     if catalogue is not None:

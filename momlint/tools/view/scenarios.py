@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING
 from momlint.tools.view.form import DrawnScenario, StateKind
 
 if TYPE_CHECKING:
-    from momlint.analysers.answers import Answers, Scenario
-    from momlint.analysers.bridged.answers.routes import BridgedAnswers
+    from momlint.answers.bridged.routes import BridgedAnswers
     from momlint.findings import Finding, Witness
+    from momlint.model.failures import Answers, Scenario
     from momlint.tools.view.standbys import Standbys
 
 

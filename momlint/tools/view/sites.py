@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from momlint.analysers.sites.read import read
 from momlint.base.phrasing import joined
+from momlint.rules.protocols.sites.form import read
 from momlint.tools.view.form import DrawnBroker, DrawnLink, DrawnScenario, DrawnTopic, Picture, SourceLocations
 
 if TYPE_CHECKING:

@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from momlint.analysers.answers import Crossable
+    from momlint.model.failures import Crossable
     from momlint.model.topology.resolved import Topology
     from momlint.tools.view.form import Picture
 

@@ -10,7 +10,7 @@ from contextlib import closing
 from functools import partial
 from typing import NamedTuple, Protocol
 
-from momlint.analysers.bridged.plan.logins import application_login
+from momlint.plan.design import application_login
 from tests.brokers.trials.credentials import Credentials
 from tests.brokers.trials.promises import Promises
 from tests.brokers.trials.running_project import RunningProject

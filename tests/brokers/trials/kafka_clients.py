@@ -9,7 +9,7 @@ from functools import partial
 from itertools import count, permutations
 from pathlib import Path
 
-from momlint.analysers.bridged.plan.logins import OPERATOR, application_login, link_login
+from momlint.plan.design import OPERATOR, application_login, link_login
 from tests.brokers.java import JavaProgram
 from tests.brokers.trials.clients import Attempt, Batch, Clients, Reader, Receipt
 from tests.brokers.trials.credentials import Credentials

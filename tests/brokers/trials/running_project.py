@@ -15,7 +15,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from momlint.analysers.bridged.plan.logins import OPERATOR, Login
+from momlint.plan.design import OPERATOR, Login
 from momlint.tools.compose.certificates import Authority, new_authority
 from momlint.tools.compose.project import Certificate
 from tests.brokers.edits.namespaces import Network

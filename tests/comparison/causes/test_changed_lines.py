@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
+from momlint.checking.advice.trials import Trials
 from momlint.comparison.causes import check as searching
-from momlint.lint.trials.running import Trials
 from momlint.report import FORMATS, render
 from tests.comparison.estates import (
     MIRRORS,

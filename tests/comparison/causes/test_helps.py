@@ -7,7 +7,7 @@ import pytest
 from momlint.comparison.causes.undoing import Undoing
 from momlint.report import render
 from momlint.report.causes import by_cause
-from momlint.revisions.hunks import hunks_of
+from momlint.source.revisions.hunks import hunks_of
 from tests.comparison.estates import PUMPS, change, compared, start_from, text_of
 from tests.support.repositories import check
 

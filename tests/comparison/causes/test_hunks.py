@@ -4,8 +4,8 @@ import random
 
 import pytest
 
-from momlint.comparison.causes.forgotten import Rename
-from momlint.revisions.hunks import Hunk, applied, hunks_of, parts_of
+from momlint.comparison.causes.search import Rename
+from momlint.source.revisions.hunks import Hunk, applied, hunks_of, parts_of
 
 LINES = [
     "listener 1883",

@@ -21,9 +21,9 @@ from typing import NamedTuple
 import yaml
 
 import momlint
-from momlint.analysers.bridged.plan.design import design_of
 from momlint.findings.verdict import State, Status
 from momlint.model.topology.load import load_source
+from momlint.plan.design import design_of
 from momlint.readers.interface import link_design
 from momlint.source.readers import read_any
 from momlint.tools.compose.numbers import Numbers

@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
+from momlint.checking import FileResult, Options, merge
 from momlint.cli import main
 from momlint.findings.masking import mask_lines
-from momlint.lint import FileResult, Options, merge
 from momlint.readers.formats.kubernetes.rendering.errors import reason
 from momlint.run.workers.files import without_unused_sources
 from momlint.source.credentials import mark

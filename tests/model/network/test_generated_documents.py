@@ -2,11 +2,10 @@
 
 import pytest
 
+from momlint.checking.reading import open_unit, units_of
 from momlint.model.topology.validation.quick import to_plain
 from momlint.source.nodes import GeneratedMapping
 from momlint.source.workspace import Workspace
-from momlint.units.listing import units_of
-from momlint.units.opening import open_unit
 from tests.findings.masking.deployments import BROKERS, deployment
 
 

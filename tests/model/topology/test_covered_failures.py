@@ -5,7 +5,7 @@ from itertools import combinations
 
 import pytest
 
-from momlint.analysers.routed.overlay.elements import Elements
+from momlint.model.routed.arcs import Elements
 from momlint.model.topology.resolved import Tolerate
 from tests.support.budget import seeds
 

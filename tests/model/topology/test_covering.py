@@ -6,7 +6,8 @@ from itertools import product
 
 import pytest
 
-from momlint.analysers.bridged.matching.patterns import Language, TopicSets
+from momlint.model.bridged.filters import Language
+from momlint.model.bridged.topic_sets import TopicSets
 from momlint.model.facts.syntaxes import SYNTAXES, WRITTEN_SYNTAXES, Syntax
 from momlint.model.topology.covering import covers, overlap
 from tests.reference.bridged_topics import matches

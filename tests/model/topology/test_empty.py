@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 import yaml
 
-from momlint.lint import Options, lint_bytes
+from momlint.checking import Options, lint_bytes
 
 #: A topology with every routed section, whose tables loop, lose messages and take a detour.
 WHOLE: dict[str, Any] = {

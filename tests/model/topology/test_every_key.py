@@ -298,7 +298,7 @@ CASES = {
     "delivery": f"{SITES}, {CLIENTS}, <<{DELIVERY}>>",
     "simulation": TOPIC + ", <<simulation: {traffic: [{topic: t/x, packet_bits: 8, interval: 1}]}>>",
 }
-#: These keys need a deployment with clients, which tests/analysers/bridged/requirements/test_client_hops.py provides.
+#: These keys need a deployment with clients, which tests/prove/bridged/requirements/test_client_hops.py provides.
 CLIENT_KEYS = {
     "topics.publishers.client",
     "topics.publishers.broker",
@@ -313,7 +313,7 @@ PLAN_KEYS = {"failures.planned", "failures.planned.network", "failures.planned.a
 #: Only the written files show these. tests/tools/compose/test_kafka_partitions.py covers them.
 WRITTEN_KEYS = {"topics.partitions"}
 #: The keys inside these sections belong to models that never read brokers or links, so the kind of input can affect
-#: only the section as a whole. tests/analysers and tests/analysers/simulation check what each key does.
+#: only the section as a whole. tests/prove and tests/tools/simulation check what each key does.
 INNER_KEYS = {
     "pubsub": "messages messages.topic messages.retained broker broker.workers broker.list broker.notify "
     "broker.on_error broker.qos broker.session clients clients.start clients.count clients.offline clients.crash "

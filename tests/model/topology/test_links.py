@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from momlint.lint import Options, lint_bytes
+from momlint.checking import Options, lint_bytes
 from tests.model.topology.marks import expect, load_one
 
 

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from momlint.model.topology.short_forms import row_values
-from tests.lint.classes.comparing import check_file, differences
+from tests.checking.large_tables.comparing import check_file, differences
 from tests.support.repositories import write
 
 pytestmark = pytest.mark.usefixtures("empty_folder")

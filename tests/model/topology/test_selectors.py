@@ -6,7 +6,7 @@ from random import Random
 
 import pytest
 
-from momlint.lint import Options, lint_bytes, merge
+from momlint.checking import Options, lint_bytes, merge
 from tests.model.topology.marks import expect, load_one
 from tests.model.topology.short_files import long_file, short_file
 from tests.support.budget import seeds

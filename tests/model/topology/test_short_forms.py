@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from momlint.lint import Options, lint_bytes, merge
+from momlint.checking import Options, lint_bytes, merge
 from tests.model.topology.forms import FORMS, as_yaml, long_form
 from tests.model.topology.marks import expect, load_one
 from tests.support.budget import seeds

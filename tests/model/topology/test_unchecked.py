@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
+from momlint.checking import Options, lint_bytes
 from momlint.cli.information.schema import schema_of
-from momlint.lint import Options, lint_bytes
 from momlint.readers.products.registry import PRODUCTS
 from momlint.tools.lsp.completing import DeclaredNames, offers
 from tests.support.repositories import mosquitto, run, write

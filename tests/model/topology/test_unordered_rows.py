@@ -7,8 +7,8 @@ import pytest
 import momlint
 from momlint.source.given_tables import GivenTable
 from momlint.source.parquet_table import Columns
-from tests.lint.classes.comparing import check_file, outcome_of
-from tests.lint.classes.local_executors import LocalExecutors
+from tests.checking.large_tables.comparing import check_file, outcome_of
+from tests.checking.large_tables.local_executors import LocalExecutors
 from tests.run.workers.reports import rendered
 from tests.support.repositories import run, write
 

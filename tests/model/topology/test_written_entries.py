@@ -4,7 +4,7 @@ import pytest
 
 from momlint.cli.topologies import load
 from momlint.model.topology.written_entries import written_entries
-from momlint.run.reading import ReadingOptions
+from momlint.run.options import ReadingOptions
 from tests.support.repositories import write
 
 

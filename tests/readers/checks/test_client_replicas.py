@@ -3,7 +3,7 @@
 import pytest
 import yaml
 
-from tests.analysers.bridged.requirements.applications import Project
+from tests.prove.bridged.requirements.applications import Project
 from tests.readers.inputs.packagings.workloads import PRODUCTS, kubernetes
 from tests.support.repositories import check, codes, write
 

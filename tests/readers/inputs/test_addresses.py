@@ -6,7 +6,7 @@ import pytest
 import yaml
 
 from momlint import check_text
-from momlint.analysers.catalogue import rule_name
+from momlint.findings.catalogue import rule_name
 from tests.support.repositories import check, codes, inspect, mosquitto, run, verdict, write
 
 pytestmark = pytest.mark.usefixtures("repository")

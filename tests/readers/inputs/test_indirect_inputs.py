@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from momlint.lint import Options
+from momlint.checking import Options
 from momlint.tools.lsp.folder import Folder
 from momlint.tools.lsp.texts import EditorText
 from tests.readers.formats.kubernetes.deployed_sites import ENVSUBST, both

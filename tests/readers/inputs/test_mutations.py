@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from momlint.base.read_cache import ReadCache
-from momlint.lint import Options
+from momlint.checking import Options
 from momlint.readers.inputs.discovery.discover import discover
 from tests.readers.inputs.packagings import PRODUCTS
 from tests.readers.inputs.packagings.common import Link

@@ -10,12 +10,11 @@ from random import Random
 
 import pytest
 
+from momlint.checking import Options
 from momlint.cli.topologies import open_all
-from momlint.lint import Options
 from momlint.readers.products import registry
-from momlint.run.arguments import Arguments
 from momlint.run.checking import Run
-from momlint.run.reading import ReadingOptions
+from momlint.run.options import Arguments, ReadingOptions
 from momlint.tools.fixing.fixer import Fixer
 from momlint.tools.lsp.folder import Folder
 from momlint.tools.view.gathering import gather

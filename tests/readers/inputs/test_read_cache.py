@@ -10,12 +10,12 @@ import pytest
 from bench.deployments.edge_fleets import SHAPES, write_fleet
 from momlint.base import read_cache
 from momlint.base.access import read_start
-from momlint.lint import lint_units
+from momlint.checking import lint_units
+from momlint.checking.reading import open_unit
 from momlint.readers.formats.compose import projects
 from momlint.readers.products.mqtt import mosquitto as reader
-from momlint.run.arguments import Arguments
 from momlint.run.checking import Run
-from momlint.units.opening import open_unit
+from momlint.run.options import Arguments
 from tests.support.paths import CHECKOUT
 from tests.support.repositories import check, codes, mosquitto, write
 

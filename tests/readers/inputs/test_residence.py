@@ -9,7 +9,7 @@ from itertools import count
 import pytest
 
 from momlint.base import spreading
-from momlint.lint import units
+from momlint.checking import pipeline
 from momlint.readers.formats.terraform import tree
 from momlint.readers.inputs.reading import residence, steps
 from momlint.readers.products.aws.packaging.members import StackMember
@@ -76,8 +76,10 @@ def test_only_the_first_projects_stay_in_memory(monkeypatch, name, text, weight,
     write_teams(name, text, teams=6)
     monkeypatch.setattr(residence, "MAX_FIRST_WEIGHT", weight)
     members, trees, seen = track(monkeypatch, StackMember), track(monkeypatch, tree.HclTree), []
-    lint_unit = units.lint_unit
-    monkeypatch.setattr(units, "lint_unit", lambda *given: seen.append((len(members), len(trees))) or lint_unit(*given))
+    lint_unit = pipeline.lint_unit
+    monkeypatch.setattr(
+        pipeline, "lint_unit", lambda *given: seen.append((len(members), len(trees))) or lint_unit(*given)
+    )
     assert run("check", ".")[0] == 1
     # No project is read again for its check.
     assert seen == [(expected, expected if name == "main.tf" else 0)] * 6

@@ -8,8 +8,8 @@ from pathlib import Path
 from typing import NamedTuple
 
 from momlint.base.access import Access
+from momlint.checking.reading import open_bytes
 from momlint.model.facts.clients import ClientHop
-from momlint.units.opening import open_bytes
 from tests.support.repositories import check
 
 

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from momlint.analysers.bridged.model.form import BridgedNetwork, net_of
-from momlint.analysers.bridged.search.classes import Classes
-from momlint.analysers.bridged.search.graph import compute_outcome
-from momlint.analysers.bridged.solver.smt import decide
-from tests.analysers.bridged.engines import by_graph, by_smt, holds
+from momlint.model.bridged.form import BridgedNetwork, net_of
+from momlint.prove.bridged.graph.classes import Classes
+from momlint.prove.bridged.graph.copies import compute_outcome
+from momlint.solvers.bridged.copies import decide
+from tests.prove.bridged.engines import by_graph, by_smt, holds
 from tests.readers.products.loading import load_files
 from tests.tools.flow.traced import traced
 

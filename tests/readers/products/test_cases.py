@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
+from momlint.checking import Options
 from momlint.findings import Report, Severity
-from momlint.lint import Options
 from tests.readers.products.field_cases import CASES, EXPECTED
 from tests.support.checking import lint_files
 
@@ -194,7 +194,7 @@ def test_import_keeps_findings_that_span_files(tmp_path: Path, capsys: pytest.Ca
 
 @pytest.mark.slow
 def test_fleet_gives_the_same_findings(tmp_path: Path) -> None:
-    from momlint.run.workers.serial import Serial
+    from momlint.run.workers.pool import Serial
     from tests.support.checking import check_files
 
     paths = [

@@ -4,8 +4,8 @@ import subprocess
 
 import pytest
 
-from momlint.analysers.bridged.plan.logins import Login
 from momlint.base.access import Access
+from momlint.plan.design import Login
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.certificates import CertificateName, certificate_name
 from momlint.readers.products.context import ReaderContext

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from momlint.lint import Options
+from momlint.checking import Options
 from momlint.readers.products.registry import kind_of
 from tests.readers.products.loading import load_files, read_files
 from tests.support.budget import SCALE

@@ -9,11 +9,11 @@ from pathlib import Path
 
 import pytest
 
-from momlint.analysers.bridged.model.form import net_of
 from momlint.base.access import Access
+from momlint.checking import Options
+from momlint.checking.reading import open_bytes
 from momlint.findings import Severity
-from momlint.lint import Options
-from momlint.units.opening import open_bytes
+from momlint.model.bridged.form import net_of
 from tests.readers.products.judging import copies
 from tests.support.budget import seeds
 from tests.support.checking import lint_files

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
+from momlint.checking import Options
 from momlint.findings import Severity
-from momlint.lint import Options
 from tests.readers.products.rabbitmq.definitions import binding, definitions, evt, exchange, policy, queue, upstream
 from tests.readers.products.told import verdict
 from tests.support.checking import lint_files

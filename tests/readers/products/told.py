@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from pathlib import Path
 
+from momlint.checking import Options
 from momlint.cli.converting.importing import import_files
 from momlint.findings import Finding, Severity
-from momlint.lint import Options
 from momlint.readers.products.builder import BrokerBuilder
 from tests.support.checking import lint_files
 

@@ -14,7 +14,7 @@ def check(run, monkeypatch, tmp_path):
     # A test checks its files at once, and changes them only between runs.
     monkeypatch.setattr("momlint.base.recording.TICK_NANOSECONDS", -1)
     # Store every evaluation, however long it and its storing take.
-    monkeypatch.setattr("momlint.run.cache.evaluations.MIN_SECONDS", 0)
-    monkeypatch.setattr("momlint.run.cache.evaluations.MAX_SHARE", float("inf"))
+    monkeypatch.setattr("momlint.run.cache.steps.MIN_SECONDS", 0)
+    monkeypatch.setattr("momlint.run.cache.steps.MAX_SHARE", float("inf"))
     write(CHAIN)
     return Cached(run, monkeypatch, tmp_path)

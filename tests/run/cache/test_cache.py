@@ -127,7 +127,7 @@ def test_no_other_module_reads_the_environment():
         for file in (CHECKOUT / "momlint").rglob("*.py")
         if re.search(r"os\.environ|os\.getenv|expanduser\(|expandvars\(", file.read_text())
     }
-    assert {file.as_posix() for file in readers if set(known).isdisjoint(file.parts)} == {"lint/failures.py"}
+    assert {file.as_posix() for file in readers if set(known).isdisjoint(file.parts)} == {"checking/results.py"}
 
 
 @pytest.mark.slow

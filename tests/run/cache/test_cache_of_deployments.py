@@ -9,11 +9,11 @@ import pytest
 
 from momlint.base.fingerprints import fingerprint
 from momlint.base.recording import Recording
-from momlint.lint import units
+from momlint.checking import pipeline
 from momlint.model.units import first_file
 from momlint.readers.inputs.reading import packages
 from momlint.run.cache import store
-from momlint.run.cache.encoding import Unstorable, decode, encode
+from momlint.run.cache.store import Unstorable, decode, encode
 from tests.cli.mixed_repository import VERSIONS
 from tests.findings.masking.deployments import HALVES, PRODUCTS, deployment
 from tests.run.cache.cached_runs import CHAIN, mutate, write
@@ -25,7 +25,7 @@ class Steps:
 
     def __init__(self, cached, monkeypatch):
         self.cached, self.read, self.checked = cached, set(), set()
-        read_piece, lint_unit = packages._read_piece, units.lint_unit
+        read_piece, lint_unit = packages._read_piece, pipeline.lint_unit
 
         def read(kind, piece, *others):
             self.read.update([os.path.dirname(piece.files[0])] if Recording.running else [])
@@ -36,7 +36,7 @@ class Steps:
             return lint_unit(unit, *others)
 
         monkeypatch.setattr(packages, "_read_piece", read)
-        monkeypatch.setattr(units, "lint_unit", lint)
+        monkeypatch.setattr(pipeline, "lint_unit", lint)
 
     def __call__(self, *arguments):
         self.read.clear()

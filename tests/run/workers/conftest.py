@@ -10,7 +10,7 @@ import pytest
 
 from momlint.base.errors import UsageError
 from momlint.run.workers import ShardLimits
-from momlint.run.workers.session import check_requirements
+from momlint.run.workers.spark_session import check_requirements
 from tests.support.paths import CHECKOUT
 
 if TYPE_CHECKING:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from bench.topologies.registries import write_registry
-from momlint.lint import Options
+from momlint.checking import Options
 from tests.run.workers.reports import rendered
 from tests.support.checking import lint_files
 

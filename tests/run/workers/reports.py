@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from momlint.analysers.catalogue import load_rules
 from momlint.findings import Report
+from momlint.findings.catalogue import load_rules
 from momlint.report import render
-from momlint.run.config import FORMATS
+from momlint.run.settings import FORMATS
 
 
 def rendered(report: Report, forms: Iterable[str] = FORMATS) -> dict[str, str]:

@@ -9,10 +9,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from momlint.run.workers import Processes, Serial, measured
-from momlint.run.workers.choose import RunnerOptions, choose
-from momlint.run.workers.expected import BYTE_SECONDS, FILE_SECONDS, expected_seconds
-from momlint.run.workers.measured import Measured
+from momlint.run.workers import Processes, Serial
+from momlint.run.workers import choose as measured
+from momlint.run.workers.choose import BYTE_SECONDS, FILE_SECONDS, Measured, RunnerOptions, choose, expected_seconds
 from tests.run.workers.topologies import large_topology
 from tests.run.workers.works import ScriptedWork
 

@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from momlint.lint import Options
+from momlint.checking import Options
 from momlint.run.workers.work import Runner
-from tests.analysers.bridged.requirements.applications import Project
+from tests.prove.bridged.requirements.applications import Project
 from tests.readers.inputs.packagings.workloads import PRODUCTS, compose
 from tests.run.workers.gated import Watching
 from tests.run.workers.reports import rendered

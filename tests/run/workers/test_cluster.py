@@ -19,9 +19,9 @@ from typing import TYPE_CHECKING
 import pytest
 
 from bench.topologies import catalogues
-from momlint.lint import Options
+from momlint.checking import Options
 from momlint.run.workers import ShardLimits
-from momlint.run.workers.tables import CheckBlocks
+from momlint.run.workers.recovery_jobs import CheckBlocks
 from tests.run.workers.gated import Watching
 from tests.run.workers.hanging import HANGING, hanging_site
 from tests.run.workers.processes import INTERRUPTIBLE, descendants
@@ -215,7 +215,7 @@ def test_two_workers_give_the_serial_report_of_a_registry_and_executors_may_die(
 def shards_are_running(cluster: Cluster) -> bool:
     """Return whether any executor is running a shard."""
     return any(
-        b"momlint.run.workers.child" in Path(f"/proc/{pid}/cmdline").read_bytes()
+        b"momlint.run.workers.pool" in Path(f"/proc/{pid}/cmdline").read_bytes()
         for executor in cluster.executors()
         for pid in descendants(executor)
         if Path(f"/proc/{pid}").exists()

@@ -11,9 +11,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from momlint.analysers.bridged.deliveries.blocked_topics import BlockedTopics
-from momlint.analysers.bridged.model.topic_subsets import TopicSubset
 from momlint.base.phrasing import phrase
+from momlint.checking import FileResult
 from momlint.findings import (
     Affected,
     Finding,
@@ -30,9 +29,10 @@ from momlint.findings import (
 )
 from momlint.findings.routes import BlockingLink, DetailedRoutes, FilterRule, PackedRoutes, RecordedSubset, RouteSet
 from momlint.findings.verdict import Property
-from momlint.lint import FileResult
-from momlint.run.workers import columns
-from momlint.run.workers.parts import PartAnswer
+from momlint.model.bridged.topic_subsets import TopicSubset
+from momlint.rules.bridged.deliveries.undelivered import BlockedTopics
+from momlint.run.workers import spark_columns
+from momlint.run.workers.routed_jobs import PartAnswer
 
 SPAN = Span(Position(3, 1), Position(3, 9))
 FULL = FileResult(
@@ -79,9 +79,9 @@ FULL = FileResult(
 
 
 def there_and_back(kind: type[Any], values: list[Any]) -> list[Any]:
-    batch = columns.batch(kind, list(enumerate(values)))
-    assert batch.schema.equals(columns.schema(kind))
-    found = list(columns.rows(kind, pa.Table.from_batches([batch])))
+    batch = spark_columns.batch(kind, list(enumerate(values)))
+    assert batch.schema.equals(spark_columns.schema(kind))
+    found = list(spark_columns.rows(kind, pa.Table.from_batches([batch])))
     assert [unit for unit, _ in found] == list(range(len(values)))
     return [value for _, value in found]
 
@@ -108,7 +108,7 @@ def test_arrays_come_back_with_their_types() -> None:
 
 
 def test_the_schema_of_findings() -> None:
-    found = columns.schema(FileResult).field("findings").type.value_type
+    found = spark_columns.schema(FileResult).field("findings").type.value_type
     position = pa.struct([("line", pa.int64()), ("column", pa.int64())])
     assert found.field("code").type == pa.string()
     assert found.field("span").type == pa.struct([("start", position), ("end", position)])
@@ -121,14 +121,14 @@ def test_the_routes_of_a_large_fleet_survive() -> None:
     routes = (RouteSet("sales/#", "hq", 1 << 199 | 1, brokers), PackedRoutes(bytes(range(8)), brokers), RouteSet("a"))
     link = BlockingLink("sales/#", "eu/sales/#", "eu", "hq", (FilterRule("eu/sales/x", deny=True),))
     routes += (BlockedTopics(link, "mqtt", 0),)
-    column = columns.column_of(Affected)
+    column = spark_columns.column_of(Affected)
     (restored,) = column.read(column.write([Affected(("sales/#",), 3, routes)]))
     assert restored.routes == routes
 
 
 def test_the_subset_of_a_route_survives() -> None:
     routes = DetailedRoutes(RouteSet("sales/#", "hq", 1, ("eu",)), TopicSubset.of_filter("mqtt", "sales/+/eu"), "red")
-    column = columns.column_of(Affected)
+    column = spark_columns.column_of(Affected)
     (restored,) = column.read(column.write([Affected(("sales/#",), 1, (routes,))]))
     (detail,) = restored.routes
     assert (detail.routes, detail.scenario) == (routes.routes, "red")
@@ -137,21 +137,21 @@ def test_the_subset_of_a_route_survives() -> None:
 
 def test_another_schema_is_refused() -> None:
     with pytest.raises(ValueError, match="do not match FileResult"):
-        list(columns.rows(FileResult, pa.table({"unit": [1]})))
+        list(spark_columns.rows(FileResult, pa.table({"unit": [1]})))
 
 
 @given(st.text())
 def test_any_text_survives(text: str) -> None:
-    escaped = columns.escaped(text)
+    escaped = spark_columns.escaped(text)
     escaped.encode()
-    assert columns.unescaped(escaped) == text
+    assert spark_columns.unescaped(escaped) == text
 
 
 @given(st.lists(st.sampled_from(["\udcff", "\x10", "a", "0041", "\ud800"])).map("".join))
 def test_surrogates_and_escape_characters_round_trip(text: str) -> None:
-    escaped = columns.escaped(text)
+    escaped = spark_columns.escaped(text)
     escaped.encode()
-    assert columns.unescaped(escaped) == text
+    assert spark_columns.unescaped(escaped) == text
 
 
 def test_a_finding_keeps_its_identity_and_its_routes() -> None:

@@ -2,9 +2,9 @@
 
 import pytest
 
-from momlint.lint import Options
+from momlint.checking import Options
+from momlint.checking.reading import units_of
 from momlint.run.workers.check import check_units
-from momlint.units.listing import units_of
 from tests.reference.bridged_comparison import text_of
 from tests.reference.cluster_generator import PRODUCTS, generate
 from tests.run.workers.gated import Watching

@@ -5,12 +5,12 @@ from random import Random
 import pytest
 
 from bench.topologies.large_shapes import write_shape
-from momlint.analysers.routed import analyser
-from momlint.analysers.routed.budgets import search
-from momlint.analysers.routed.smt import specifications
-from momlint.lint import FleetServices, Options, merge
+from momlint.checking import FleetServices, Options, merge
+from momlint.prove.routed.budgets import lengths
+from momlint.rules.routed import stages
+from momlint.run.workers.divided import Parts
 from momlint.run.workers.files import check_on_worker
-from momlint.run.workers.spread import Parts
+from momlint.solvers.routed import specifications
 from tests.reference.routed_answers import set_budgets
 from tests.reference.routed_exports import with_specs
 from tests.reference.routed_generator import sound_topology
@@ -27,7 +27,7 @@ OPTIONS = Options(engine="graph")
 @pytest.fixture
 def compare(tmp_path, monkeypatch):
     """Return a function that compares both reports of a file's text, and returns the codes of its findings."""
-    monkeypatch.setattr(analyser, "MANY_BROKERS", 0)
+    monkeypatch.setattr(stages, "MANY_BROKERS", 0)
     monkeypatch.setattr(specifications, "_MAX_BROKERS", 0)
     file = tmp_path / "topology.yaml"
 
@@ -63,8 +63,8 @@ def test_the_transient_loops_of_a_backbone(compare, tmp_path, has_mistake, faili
 
 
 def test_latencies_of_dense_routes(compare, monkeypatch):
-    monkeypatch.setattr(search, "_DENSE_ROUTES", 0)
-    monkeypatch.setattr(search, "_FEW_TWINS", float("inf"))
+    monkeypatch.setattr(lengths, "_DENSE_ROUTES", 0)
+    monkeypatch.setattr(lengths, "_FEW_TWINS", float("inf"))
     codes = set()
     for seed in seeds(10):
         rng, runner = Random(seed), Copying(3)

@@ -15,13 +15,13 @@ import pytest
 
 from momlint.base import clock
 from momlint.base.errors import UsageError
-from momlint.lint import Options, merge
+from momlint.checking import Options, merge
 from momlint.run.workers import Serial, ShardLimits, divided
 from momlint.run.workers.divided import DividedCheck, check_divided
-from momlint.run.workers.supervisor import ChildSupervisor
-from tests.analysers.bridged.requirements.files import write
-from tests.analysers.bridged.requirements.leaves import hubs_with_leaves
-from tests.analysers.routed.budgets.estates import random_estate
+from momlint.run.workers.pool import ChildSupervisor
+from tests.prove.bridged.requirements.files import write
+from tests.prove.bridged.requirements.leaves import hubs_with_leaves
+from tests.prove.routed.budgets.estates import random_estate
 from tests.reference.routed_answers import set_budgets
 from tests.run.workers.estates import bridged_estate, routed_estate, tree_with_standbys
 from tests.run.workers.gated import Watching

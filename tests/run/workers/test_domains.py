@@ -7,16 +7,16 @@ from pathlib import Path
 
 import pytest
 
-from momlint.lint import Options
+from momlint.checking import Options
+from momlint.checking.reading import units_of
 from momlint.readers.inputs.discovery.discover import discover
 from momlint.run.workers import Processes, Serial, ShardLimits
 from momlint.run.workers.check import check_units
 from momlint.run.workers.work import Runner
-from momlint.units.listing import units_of
 from tests.support.paths import TESTS
 
 pytestmark = pytest.mark.slow
-CASES = TESTS / "analysers" / "stores" / "domain_cases"
+CASES = TESTS / "prove" / "stores" / "domain_cases"
 LIMITS = ShardLimits(seconds=600.0, memory=4 << 30)
 
 

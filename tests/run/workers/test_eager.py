@@ -5,11 +5,11 @@ from __future__ import annotations
 import pytest
 
 from momlint.base.read_cache import caching
-from momlint.lint import Options
+from momlint.checking import Options
+from momlint.checking.reading import units_of
 from momlint.run.workers import Serial
 from momlint.run.workers.check import check_units, division_note
-from momlint.run.workers.shards import make_shards
-from momlint.units.listing import units_of
+from momlint.run.workers.work import make_shards
 from tests.run.workers.gated import Watching
 from tests.run.workers.reports import rendered
 from tests.support.checking import lint_files

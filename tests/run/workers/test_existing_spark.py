@@ -18,8 +18,8 @@ import pytest
 import momlint
 from momlint.run.workers import ShardLimits
 from momlint.run.workers.choose import on_spark
-from momlint.run.workers.inventory_rows import TABLES
-from momlint.run.workers.package import REQUIREMENTS
+from momlint.run.workers.spark_executor import REQUIREMENTS
+from momlint.tools.inventory.rows import TABLES
 from tests.run.workers.estates import routed_estate
 from tests.run.workers.reports import rendered
 from tests.run.workers.works import ScriptedWork

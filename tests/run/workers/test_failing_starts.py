@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 
 from momlint.base.errors import InternalError
-from momlint.run.workers.supervisor import ShardLimits
+from momlint.run.workers.pool import ShardLimits
 from tests.run.workers.hanging import HANGING, hanging_site
 from tests.run.workers.processes import INTERRUPTIBLE, children, descendants, is_running
 from tests.support.paths import CHECKOUT
@@ -134,7 +134,7 @@ def shard_is_running(pid: int) -> bool:
             command = Path(f"/proc/{below}/cmdline").read_bytes()
         except OSError:
             continue
-        if b"momlint.run.workers.child" in command and b"pyspark" in _parent_command(below):
+        if b"momlint.run.workers.pool" in command and b"pyspark" in _parent_command(below):
             return True
     return False
 
@@ -158,7 +158,7 @@ def test_workers_without_the_packages(needs_spark: None, tmp_path: Path) -> None
 
 ENDED_SESSION = """
 import sys, threading
-from momlint.run.workers.session import SparkDriver
+from momlint.run.workers.spark_session import SparkDriver
 
 with SparkDriver("local[1]"):
     pass

@@ -8,7 +8,7 @@ import pytest
 
 import momlint
 from bench.topologies.registries import write_registry
-from momlint.run.workers import spark_tables
+from momlint.run.workers import spark_dataframes
 from tests.run.workers.registries import OPTIONS
 from tests.run.workers.reports import rendered
 from tests.source.parquet_folders import FOLDERS, write_parts
@@ -27,7 +27,7 @@ def session(request, spark):
     if request.param == "classic":
         yield spark.session.spark.newSession()
         return
-    from momlint.run.workers.existing_spark import ConnectSession
+    from momlint.run.workers.spark_session import ConnectSession
 
     with ConnectSession(request.getfixturevalue("connect_url"), {}) as connection:
         yield connection.spark
@@ -63,7 +63,7 @@ def test_a_shuffle_changes_no_report(session):
 
 @pytest.mark.parametrize("mistakes", [("unlisted", "leak"), pytest.param((), marks=RELEASE)])
 def test_the_executors_read_a_large_dataframe(session, monkeypatch, caplog, mistakes):
-    monkeypatch.setattr(spark_tables, "MAX_ROWS", 30)
+    monkeypatch.setattr(spark_dataframes, "MAX_ROWS", 30)
     caplog.set_level("INFO", "momlint")
     expected, frames = registry_as_frames(session, mistakes)
     assert outcome(momlint.check("topology.yaml", spark=session, tables=shuffled(frames), engine="graph")) == expected
@@ -91,7 +91,7 @@ def test_the_command_reads_a_table_of_the_catalogue(spark):
 @RELEASE
 @pytest.mark.parametrize("most_rows", [100_000, 30])
 def test_a_jdbc_table_with_capital_columns_gives_the_same_outcome(session, monkeypatch, request, most_rows):
-    monkeypatch.setattr(spark_tables, "MAX_ROWS", most_rows)
+    monkeypatch.setattr(spark_dataframes, "MAX_ROWS", most_rows)
     expected, frames = registry_as_frames(session)
     url = f"jdbc:derby:memory:{request.node.callspec.id};create=true"
     tables = {}

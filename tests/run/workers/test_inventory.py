@@ -11,11 +11,11 @@ import pyarrow.dataset as ds
 import pytest
 
 from momlint.base.errors import UsageError
-from momlint.lint import Options
+from momlint.checking import Options
+from momlint.checking.reading import units_of
 from momlint.readers.inputs.discovery.discover import discover
-from momlint.run.workers.inventory import check_output, tables_of, write_inventory
-from momlint.run.workers.inventory_rows import TABLES
-from momlint.units.listing import units_of
+from momlint.tools.inventory.export import check_output, tables_of, write_inventory
+from momlint.tools.inventory.rows import TABLES
 from tests.run.workers.topologies import write_many
 from tests.support.paths import CHECKOUT
 from tests.support.repositories import write

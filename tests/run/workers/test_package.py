@@ -12,8 +12,8 @@ from pathlib import Path
 import pytest
 
 from momlint.readers.products.registry import PRODUCTS
-from momlint.run.workers.bootstrap import require, unpack
-from momlint.run.workers.package import REQUIREMENTS, packed_momlint
+from momlint.run.workers.spark_bootstrap import require, unpack
+from momlint.run.workers.spark_executor import REQUIREMENTS, packed_momlint
 from tests.support.paths import CHECKOUT
 
 
@@ -24,7 +24,7 @@ def test_the_archive_is_a_complete_installation(tmp_path: Path) -> None:
     program = (
         "import sys; sys.path.insert(0, 'there')\n"
         "import momlint\n"
-        "from momlint.analysers.catalogue import load_rules\n"
+        "from momlint.findings.catalogue import load_rules\n"
         "from momlint.base.resources import read_text\n"
         "assert 'there' in momlint.__file__, momlint.__file__\n"
         "from momlint.findings.wording import table\n"

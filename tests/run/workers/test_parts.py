@@ -10,20 +10,20 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from momlint.analysers.routed.graph import GraphEngine
-from momlint.analysers.routed.overlay.columns import DestinationBlock, LinkData
-from momlint.analysers.routed.overlay.elements import Elements
-from momlint.analysers.routed.overlay.form import Overlay
-from momlint.analysers.routed.overlay.latency import timings
-from momlint.analysers.routed.overlay.sweeps import SweepKind, loops_of, sweep
-from momlint.analysers.routed.overlay.transients import mixed_loops
-from momlint.analysers.routed.questions.question import Kind, QueryProved, Refuted, RoutingQuery
-from momlint.analysers.routed.smt import SmtEngine
-from momlint.lint import Options
+from momlint.checking import Options
+from momlint.model.routed.arcs import Elements
+from momlint.model.routed.blocks import DestinationBlock, LinkData
+from momlint.model.routed.form import Overlay
+from momlint.model.routed.questions import Kind, QueryProved, Refuted, RoutingQuery
 from momlint.model.topology.takeover import FailoverTargets
+from momlint.prove.routed.graph.engine import GraphEngine
+from momlint.prove.routed.graph.latency import timings
+from momlint.prove.routed.graph.transients import mixed_loops
+from momlint.prove.routed.reductions import SweepKind, loops_of, sweep
 from momlint.run.workers import Processes, Serial, ShardLimits
-from momlint.run.workers.parts import blocks_of_pairs
-from momlint.run.workers.spread import Parts
+from momlint.run.workers.divided import Parts
+from momlint.run.workers.routed_jobs import blocks_of_pairs
+from momlint.solvers.routed import SmtEngine
 from tests.run.workers.reports import rendered
 from tests.run.workers.topologies import large_topology
 from tests.support.budget import SCALE

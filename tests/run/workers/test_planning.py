@@ -7,15 +7,15 @@ from pathlib import Path
 
 import pytest
 
-from momlint.analysers.routed.overlay.super_tables import RecoveryTable
-from momlint.analysers.routed.recovery.planning import plan
-from momlint.analysers.routed.recovery.read import read_recovery
 from momlint.base.errors import UsageError
-from momlint.lint import Options
+from momlint.checking import Options
+from momlint.model.recovery.read import read_recovery
+from momlint.model.routed.recovery_tables import RecoveryTable
 from momlint.model.topology import load_source
 from momlint.model.topology.resolved import Topology
+from momlint.plan.recovery.tables import plan
 from momlint.run.workers import Processes, Serial, ShardLimits
-from momlint.run.workers.planning import plan_into
+from momlint.run.workers.recovery_jobs import plan_into
 from momlint.run.workers.work import Runner
 from momlint.source import read_source
 from tests.run.workers.topologies import large_topology

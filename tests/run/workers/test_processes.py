@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
+from momlint.checking import Options
 from momlint.findings import Report
-from momlint.lint import Options
 from momlint.run.workers import Processes, Serial, ShardLimits
 from tests.cli.topologies import GOOD
 from tests.run.workers.hanging import HANGING, hanging_site

@@ -11,16 +11,15 @@ import pytest
 
 from bench.deployments.edge_fleets import SHAPES, write_fleet
 from momlint.base.read_cache import ReadCache
-from momlint.lint import Options, merge
+from momlint.checking import Options, merge
+from momlint.checking.reading import units_of
 from momlint.readers.inputs.discovery.discover import discover
 from momlint.readers.inputs.reading import outlines
 from momlint.readers.products.registry import PRODUCTS
-from momlint.run.workers import Processes, ShardLimits, columns
+from momlint.run.workers import Processes, ShardLimits, spark_columns
 from momlint.run.workers.check import read_on_workers
-from momlint.run.workers.files import CheckFiles
-from momlint.run.workers.reading import ReadFiles
+from momlint.run.workers.files import CheckFiles, ReadFiles
 from momlint.run.workers.work import UnitFault
-from momlint.units.listing import units_of
 from tests.findings.masking.evaluated_inputs import FIRST, INPUTS, SECOND
 from tests.run.workers.gated import Watching
 from tests.run.workers.reports import rendered
@@ -38,8 +37,8 @@ class ThroughArrow:
     def run(self, work, seconds):
         sent = pickle.loads(pickle.dumps(work))
         results = [contextvars.Context().run(sent.run, unit) for unit in range(work.units)]
-        table = pa.Table.from_batches([columns.batch(work.result_type, [*enumerate(results)])])
-        return (result for _, result in columns.rows(work.result_type, table))
+        table = pa.Table.from_batches([spark_columns.batch(work.result_type, [*enumerate(results)])])
+        return (result for _, result in spark_columns.rows(work.result_type, table))
 
 
 def searched(folder) -> tuple[list[str], Options]:

@@ -11,19 +11,19 @@ import numpy as np
 import pytest
 import yaml
 
-from momlint.analysers.routed import analyser
-from momlint.analysers.routed.budgets.longest import Choices
-from momlint.analysers.routed.budgets.routing import Router
-from momlint.analysers.routed.cases.cuts import CutQuery
-from momlint.analysers.routed.graph.witnesses import GraphWitnesses
-from momlint.analysers.routed.recovery import implied
-from momlint.analysers.routed.smt import witnessed
 from momlint.base import clock
-from momlint.lint import FleetServices, Options, merge
+from momlint.checking import FleetServices, Options, merge
+from momlint.prove.routed.budgets.lengths import Router
+from momlint.prove.routed.budgets.longest import Choices
+from momlint.prove.routed.cases import CutQuery
+from momlint.prove.routed.graph.engine import GraphWitnesses
+from momlint.prove.routed.recovery import colours
+from momlint.rules.routed import stages
 from momlint.run.workers import Processes, ShardLimits
+from momlint.run.workers.divided import Parts
 from momlint.run.workers.files import check_on_worker
-from momlint.run.workers.spread import Parts
-from tests.analysers.routed.budgets.estates import random_estate
+from momlint.solvers.routed import witnesses as witnessed
+from tests.prove.routed.budgets.estates import random_estate
 from tests.reference.routed_answers import disconnected_topics, set_budgets
 from tests.reference.routed_generator import sound_topology
 from tests.run.workers.gated import Copying
@@ -70,13 +70,13 @@ def test_workers_and_one_process_agree_with_a_brute_force(monkeypatch, seed):
         topology["topics"][name] = {"publishers": [source], "subscribers": [dest]}
     disconnected = disconnected_topics(topology)
     write(topology)
-    monkeypatch.setattr(analyser, "MANY_BROKERS", 0)
+    monkeypatch.setattr(stages, "MANY_BROKERS", 0)
     if rng.random() < 0.6:  # Let z3 check witnesses, as it does for a large topology.
         monkeypatch.setattr(witnessed, "expected_run_seconds", lambda overlay: 0)
         monkeypatch.setattr(witnessed, "SEARCH_UP_TO", 0)
     has_limits = rng.random() < 0.5
     if has_limits:
-        monkeypatch.setattr(implied, "MAX_IMPLIED", rng.choice([10, 40, 20_000]))
+        monkeypatch.setattr(colours, "MAX_IMPLIED", rng.choice([10, 40, 20_000]))
     options = Options(engine=rng.choice(["auto", "auto", "graph", "graph", "smt"]))
 
     report = lint_files(["t.yaml"], options)

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import pytest
 
-from momlint.lint import Options
+from momlint.checking import Options
 from momlint.run.workers import Serial, ShardLimits
 from momlint.run.workers.check import check_units
 from momlint.run.workers.divided import QueryStage

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from momlint.run.workers import scratch
+from momlint.run.workers import spark_session
 from tests.support.paths import CHECKOUT
 
 pytest.importorskip("fcntl")
@@ -45,12 +45,12 @@ def start(temporary: Path) -> tuple[subprocess.Popen[str], Path]:
 def test_the_folder_of_a_killed_session_is_removed(temporary: Path) -> None:
     process, folder = start(temporary)
     try:
-        scratch.sweep()
+        spark_session.sweep()
         assert sorted(path.name for path in folder.iterdir()) == ["blocks", "momlint.lock"]  # it is in use
         process.send_signal(signal.SIGKILL)
         process.wait()
         assert folder.exists()
-        scratch.sweep()
+        spark_session.sweep()
         assert not folder.exists()
     finally:
         process.kill()
@@ -59,8 +59,8 @@ def test_the_folder_of_a_killed_session_is_removed(temporary: Path) -> None:
 
 def test_other_folders_are_kept(temporary: Path, tmp_path_factory: pytest.TempPathFactory) -> None:
     """Keep unrelated names, folders without a lock file, symbolic links and this process's folder."""
-    own = scratch.new_name()
-    lock = scratch.occupy(own)
+    own = spark_session.new_name()
+    lock = spark_session.occupy(own)
     elsewhere = tmp_path_factory.mktemp("elsewhere")
     (elsewhere / "momlint.lock").touch()
     (temporary / ("momlint-spark-" + "0" * 16)).symlink_to(elsewhere)
@@ -70,20 +70,20 @@ def test_other_folders_are_kept(temporary: Path, tmp_path_factory: pytest.TempPa
     early = temporary / ("momlint-spark-" + "3" * 16)
     early.mkdir()  # one that is about to be locked
     before = sorted(temporary.iterdir())
-    scratch.sweep()
+    spark_session.sweep()
     assert sorted(temporary.iterdir()) == before
     assert (elsewhere / "momlint.lock").exists()
     assert lock is not None
     os.close(lock)
-    scratch.sweep()
+    spark_session.sweep()
     assert not Path(own).exists()
 
 
 def test_folders_are_kept_without_lock_support(temporary: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Simulate Windows, which has no `fcntl`."""
     monkeypatch.setitem(sys.modules, "fcntl", None)
-    folder = Path(scratch.new_name())
-    assert scratch.occupy(str(folder)) is None
-    scratch.sweep()
+    folder = Path(spark_session.new_name())
+    assert spark_session.occupy(str(folder)) is None
+    spark_session.sweep()
     assert folder.parent == temporary
     assert folder.is_dir()

@@ -2,10 +2,10 @@
 
 import pytest
 
-from momlint.lint import Options
+from momlint.checking import Options
 from momlint.run.workers import ShardLimits
-from momlint.run.workers.processes import Processes
-from tests.analysers.many_scenarios import BRIDGED, sites, standbys
+from momlint.run.workers.pool import Processes
+from tests.prove.many_scenarios import BRIDGED, sites, standbys
 from tests.run.workers.gated import Watching
 from tests.run.workers.reports import rendered
 from tests.support.checking import check_files, lint_files

@@ -4,9 +4,9 @@ from pathlib import Path
 
 import pytest
 
-from momlint.lint import Options
+from momlint.checking import Options
 from momlint.run.workers.divided import QueryStage
-from momlint.run.workers.frames import unpacked
+from momlint.run.workers.pool import unpacked
 from tests.run.workers.gated import Watching
 from tests.run.workers.reports import rendered
 from tests.support.checking import check_files, lint_files

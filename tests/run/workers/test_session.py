@@ -10,8 +10,8 @@ from types import SimpleNamespace
 import pytest
 
 from momlint.base.errors import UsageError
-from momlint.run.workers import session
-from momlint.run.workers.session import check_requirements, master_url
+from momlint.run.workers import spark_session
+from momlint.run.workers.spark_session import check_requirements, master_url
 from tests.support.ports import closed_port
 
 
@@ -78,7 +78,7 @@ def test_without_pandas(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_without_pyarrow(monkeypatch: pytest.MonkeyPatch) -> None:
     installed(monkeypatch, pyspark="4.0.0", pandas="2.3.0")
     with pytest.raises(UsageError, match=r"needs the package pyarrow: run `pip install .*pyarrow>="):
-        session.check_requirements()
+        spark_session.check_requirements()
 
 
 def test_with_spark_3(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -89,7 +89,7 @@ def test_with_spark_3(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def test_pyspark_judges_the_version_of_pandas(monkeypatch: pytest.MonkeyPatch) -> None:
     installed(monkeypatch, pyspark="4.0.0", pandas="3.0.1", pyarrow="15.0.0")
-    assert session.check_packages() is None
+    assert spark_session.check_packages() is None
 
 
 def test_without_java(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -125,10 +125,10 @@ def test_java_versions(says: str, complaint: str | None, tmp_path: Path, monkeyp
 
 
 def test_a_master_that_does_not_answer(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(session, "check_requirements", lambda: None)
+    monkeypatch.setattr(spark_session, "check_requirements", lambda: None)
     with (
         closed_port() as port,
         pytest.raises(UsageError, match=rf"cannot connect to spark://127\.0\.0\.1:{port}"),
-        session.SparkDriver(f"spark://127.0.0.1:{port}"),
+        spark_session.SparkDriver(f"spark://127.0.0.1:{port}"),
     ):
         pass

@@ -5,8 +5,8 @@ from __future__ import annotations
 from hypothesis import given
 from hypothesis import strategies as st
 
-from momlint.run.workers.shards import SHARD_SECONDS, SHARDS_PER_WORKER, WORKER_SECONDS, make_shards, planned_workers
-from momlint.run.workers.spark_jobs import MAX_EXPECTED_CORES, expected_cores
+from momlint.run.workers.spark_progress import MAX_EXPECTED_CORES, expected_cores
+from momlint.run.workers.work import SHARD_SECONDS, SHARDS_PER_WORKER, WORKER_SECONDS, make_shards, planned_workers
 
 SECONDS = st.lists(st.floats(0, 20, allow_nan=False), max_size=60)
 

@@ -60,9 +60,9 @@ def test_spark_connect_gives_the_serial_report(connect_url, tmp_path):
 
 @pytest.mark.release
 def test_groups_may_share_a_task_as_on_spark_4_0(spark, spark_notes, tmp_path, monkeypatch):
-    from momlint.run.workers import spark_shuffles
+    from momlint.run.workers import spark_dataframes
 
-    monkeypatch.setattr(spark_shuffles, "_BY_ID_FROM", (99, 0))
+    monkeypatch.setattr(spark_dataframes, "_BY_ID_FROM", (99, 0))
     assert_serial_report(spark, spark_notes, tmp_path, "proved")
 
 
@@ -93,7 +93,7 @@ def session(request, spark):
     if request.param == "classic":
         yield spark.session.spark.newSession()
         return
-    from momlint.run.workers.existing_spark import ConnectSession
+    from momlint.run.workers.spark_session import ConnectSession
 
     with ConnectSession(request.getfixturevalue("connect_url"), {}) as connection:
         yield connection.spark

@@ -11,11 +11,11 @@ from pathlib import Path
 import pytest
 
 import momlint
-from momlint.lint import Options, merge
-from momlint.run.workers import ShardLimits, sources
-from momlint.run.workers.files import CheckFiles
-from momlint.run.workers.sources import sources_of
-from momlint.run.workers.supervisor import ChildSupervisor
+from momlint.checking import Options, merge
+from momlint.run.workers import ShardLimits
+from momlint.run.workers import files as sources
+from momlint.run.workers.files import CheckFiles, sources_of
+from momlint.run.workers.pool import ChildSupervisor
 from momlint.run.workers.work import JobInputs
 from tests.run.workers.reports import rendered
 from tests.support.checking import lint_files

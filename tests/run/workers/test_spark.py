@@ -12,10 +12,10 @@ import pyarrow.dataset as ds
 import pytest
 
 from momlint.base.errors import UsageError
-from momlint.lint import FileResult, Options
+from momlint.checking import FileResult, Options
 from momlint.run.workers import ShardLimits
-from momlint.run.workers.columns import schema
-from momlint.run.workers.inventory import write_inventory
+from momlint.run.workers.spark_columns import schema
+from momlint.tools.inventory.export import write_inventory
 from tests.run.workers.gated import Watching
 from tests.run.workers.reports import rendered
 from tests.run.workers.topologies import large_topology, planned, write_many, write_planned
@@ -91,8 +91,7 @@ def test_each_hang_or_crash_affects_one_unit(spark: OnSpark) -> None:
 def test_the_schema_is_the_one_that_was_declared(spark: OnSpark) -> None:
     from pyspark.sql.pandas.types import to_arrow_schema
 
-    from momlint.run.workers.files import CheckFiles
-    from momlint.run.workers.sources import Sources
+    from momlint.run.workers.files import CheckFiles, Sources
 
     frame = spark.frame(CheckFiles(("a",), Options()), [[0]], Sources())
     assert to_arrow_schema(frame.drop("shard_run").schema).equals(schema(FileResult))

@@ -1,14 +1,14 @@
-"""Tests the stages for Spark in this process. `tests/lint/classes` also runs each of its files through them."""
+"""Tests the stages for Spark in this process. `tests/checking/large_tables` also runs each of its files through them."""
 
 from pathlib import Path
 
 import pytest
 
-from momlint.lint import Options
+from momlint.checking import Options
 from momlint.run.workers import ShardLimits
-from momlint.run.workers.sources import has_tables_for_spark
-from tests.lint.classes.comparing import check_file, differences
-from tests.lint.classes.local_executors import LocalExecutors
+from momlint.run.workers.files import has_tables_for_spark
+from tests.checking.large_tables.comparing import check_file, differences
+from tests.checking.large_tables.local_executors import LocalExecutors
 from tests.run.workers.reports import rendered
 
 pytestmark = pytest.mark.usefixtures("empty_folder")

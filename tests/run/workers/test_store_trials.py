@@ -6,11 +6,11 @@ import pytest
 
 from momlint.model.topology.resolved import Tolerate
 from momlint.run.workers import ShardLimits
-from momlint.run.workers.processes import Processes
-from momlint.run.workers.spread import Parts
-from momlint.run.workers.topics import CheckTrials
+from momlint.run.workers.bridged_jobs import CheckTrials
+from momlint.run.workers.divided import Parts
+from momlint.run.workers.pool import Processes
 from momlint.run.workers.work import Runner
-from tests.analysers.stores.networks import Network, cluster, store
+from tests.prove.stores.networks import Network, cluster, store
 from tests.run.workers.gated import Watching
 
 pytestmark = pytest.mark.slow

@@ -15,8 +15,7 @@ import pytest
 
 from momlint.base.errors import InternalError
 from momlint.base.process_limit import POLL_SECONDS, ProcessLimit
-from momlint.run.workers.frames import read_frame, write_frame
-from momlint.run.workers.supervisor import ChildSupervisor, ShardLimits
+from momlint.run.workers.pool import ChildSupervisor, ShardLimits, read_frame, write_frame
 from tests.run.workers.processes import is_running
 from tests.run.workers.works import ScriptedWork, UnitResult, Unreadable
 from tests.support.timing import HANG_SECONDS, scaled
@@ -157,7 +156,7 @@ def test_closing_ends_a_child_that_hangs() -> None:
 def test_a_busy_child_exits_with_its_supervisor() -> None:
     program = (
         "import sys, threading\n"
-        "from momlint.run.workers.supervisor import ChildSupervisor, ShardLimits\n"
+        "from momlint.run.workers.pool import ChildSupervisor, ShardLimits\n"
         "from tests.run.workers.works import ScriptedWork\n"
         "supervisor = ChildSupervisor(ShardLimits(seconds=600))\n"
         "print(next(iter(supervisor.run(ScriptedWork(('pid',)), [0])))[1].text, flush=True)\n"

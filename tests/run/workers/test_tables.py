@@ -12,15 +12,15 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 import pytest
 
-from momlint.analysers.routed.overlay.excerpt import RowGroup
-from momlint.analysers.routed.overlay.form import Overlay
-from momlint.analysers.routed.recovery import attach
-from momlint.lint import FleetServices, Options, merge
-from momlint.run.workers import tables
-from momlint.run.workers.columns import batch, rows
+from momlint.checking import FleetServices, Options, merge
+from momlint.model.recovery import read as attach
+from momlint.model.routed.excerpt import RowGroup
+from momlint.model.routed.form import Overlay
+from momlint.run.workers import recovery_jobs
+from momlint.run.workers.divided import Parts
 from momlint.run.workers.files import check_on_worker
-from momlint.run.workers.spread import Parts
-from momlint.run.workers.tables import CheckBlocks, TableLayout, blocks_of
+from momlint.run.workers.recovery_jobs import CheckBlocks, TableLayout, blocks_of
+from momlint.run.workers.spark_columns import batch, rows
 from momlint.run.workers.work import UnitFault, Work
 from momlint.source.collector import collector_paused
 from tests.run.workers.gated import Copying
@@ -53,7 +53,7 @@ class ThroughColumns:
 @pytest.fixture(autouse=True)
 def small_blocks(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(tables, "SHARD_SECONDS", 20 * tables.ROUTE_SECONDS)
+    monkeypatch.setattr(recovery_jobs, "SHARD_SECONDS", 20 * recovery_jobs.ROUTE_SECONDS)
 
 
 def random_topology(rng: random.Random) -> str:
@@ -194,5 +194,5 @@ def test_a_worker_frees_each_block_without_a_garbage_collection() -> None:
     write_planned(Path(FILE), RING)
     with collector_paused():
         before = overlays()
-        assert tables.check_tables([FILE], Options(), ThroughColumns(), 0.0)[FILE]
+        assert recovery_jobs.check_tables([FILE], Options(), ThroughColumns(), 0.0)[FILE]
         assert overlays() <= before

@@ -17,27 +17,27 @@ import pytest
 from bench.parallel.large_estate import write_estate, write_ring
 from bench.topologies import catalogues
 from bench.topologies.bench_estates import estate_text
-from momlint.analysers.bridged.fault_tolerance.previews import ScenarioPreview
-from momlint.analysers.bridged.fault_tolerance.violation_search import ViolationSearch
-from momlint.analysers.bridged.model.scenarios import Scenario
-from momlint.analysers.bridged.propagation.coverage import PublicationCoverage
-from momlint.analysers.interface import EngineChoice, FleetServices
 from momlint.base.access import Access
-from momlint.lint import Options
-from momlint.lint.passes import analyse_input
-from momlint.lint.results import FileResult
+from momlint.checking import Options
+from momlint.checking.adjusting import analyse_input
+from momlint.checking.reading import open_bytes
+from momlint.checking.results import FileResult
+from momlint.model.bridged.scenarios import Scenario
+from momlint.prove.bridged.failures.colours import ScenarioPreview
+from momlint.prove.bridged.failures.survival import ViolationSearch
+from momlint.prove.bridged.graph.coverage import PublicationCoverage
+from momlint.prove.interface import EngineChoice, FleetServices
 from momlint.run.workers import ShardLimits
-from momlint.run.workers.processes import Processes
-from momlint.run.workers.spread import SENT_ITEM, Parts
-from momlint.run.workers.topics import CheckTopics, ScreenFailures
+from momlint.run.workers.bridged_jobs import CheckTopics, ScreenFailures
+from momlint.run.workers.divided import SENT_ITEM, Parts
+from momlint.run.workers.pool import Processes
 from momlint.run.workers.work import Runner, UnitFault, Work
-from momlint.units.opening import open_bytes
-from tests.analysers.bridged.estates import random_estate
-from tests.analysers.bridged.requirements.comparison import disagreements
-from tests.analysers.bridged.requirements.expected import expected_of
-from tests.analysers.bridged.requirements.files import write
-from tests.analysers.bridged.requirements.layers import layered
-from tests.analysers.bridged.requirements.leaves import hubs_with_leaves
+from tests.prove.bridged.estates import random_estate
+from tests.prove.bridged.requirements.comparison import disagreements
+from tests.prove.bridged.requirements.expected import expected_of
+from tests.prove.bridged.requirements.files import write
+from tests.prove.bridged.requirements.layers import layered
+from tests.prove.bridged.requirements.leaves import hubs_with_leaves
 from tests.run.workers.estates import tree_with_standbys
 from tests.run.workers.gated import Watching
 from tests.run.workers.reports import rendered
@@ -157,7 +157,7 @@ def test_faulty_colours_and_tolerated_failures_give_the_serial_report(tmp_path: 
 def test_the_failures_that_the_solver_selects_give_the_serial_report(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("momlint.analysers.bridged.failure_search.suspects.FEW_FAILURES", 0)
+    monkeypatch.setattr("momlint.prove.bridged.failures.suspects.FEW_FAILURES", 0)
     runner = Copying()
     for seed in seeds(12):
         rng = Random(seed)
@@ -174,7 +174,7 @@ def test_the_failures_that_the_solver_selects_give_the_serial_report(
 def test_publications_in_blocks_give_the_serial_report_and_agree_with_the_walker(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("momlint.analysers.bridged.propagation.outcomes.REDUCE_FROM", 0)
+    monkeypatch.setattr("momlint.prove.bridged.loops.search.REDUCE_FROM", 0)
     runner, count, follow = Watching(Copying()), 20 * SCALE, PublicationCoverage.__init__
 
     def in_blocks(coverage: PublicationCoverage, net: Any, _: Any = None) -> None:

@@ -8,13 +8,13 @@ from typing import TYPE_CHECKING
 import pytest
 
 from momlint import State
-from momlint.lint import Options
+from momlint.checking import Options
+from momlint.checking.reading import units_of
 from momlint.model.units import Unit
 from momlint.readers.inputs.discovery.discover import discover
 from momlint.run.workers import Processes, Serial, ShardLimits
 from momlint.run.workers.check import check_units
-from momlint.run.workers.inventory import tables_of
-from momlint.units.listing import units_of
+from momlint.tools.inventory.export import tables_of
 from tests.support.repositories import write
 from tests.support.verdicts import MIXED_STATES
 

@@ -141,10 +141,10 @@ def large_topology(rows: int, columns: int, topics: int, *, seed: int = 5, damag
 
 def write_planned(file: Path, text: str, target: float = 1e-12, runner: Runner | None = None) -> list[Path]:
     """Plan a topology into ``plan.parquet`` in parts of `target` seconds, write it to `file`, and return the parts."""
-    from momlint.analysers.routed.recovery.write import failures_yaml
     from momlint.model.topology import load_source
+    from momlint.plan.recovery.write import failures_yaml
     from momlint.run.workers import Serial
-    from momlint.run.workers.planning import plan_into
+    from momlint.run.workers.recovery_jobs import plan_into
     from momlint.source import read_source
 
     (loaded,) = load_source(read_source(text.encode(), file.name))

@@ -13,8 +13,8 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 import momlint
-from momlint.analysers.bridged.plan.design import design_of
 from momlint.model.topology.load import load_source
+from momlint.plan.design import design_of
 from momlint.readers.interface import link_design
 from momlint.source import read_source
 from momlint.tools.compose.certificates import new_authority

@@ -8,10 +8,10 @@ from typing import NamedTuple
 import pytest
 
 import momlint
-from momlint.analysers.bridged.plan.design import design_of
 from momlint.deployments.plans.comparison import changes_of, next_record
 from momlint.deployments.plans.items import Effect
 from momlint.model.topology.load import load_source
+from momlint.plan.design import design_of
 from momlint.readers.interface import link_design
 from momlint.readers.products.nats.packaging import PACKAGING
 from momlint.source import read_source

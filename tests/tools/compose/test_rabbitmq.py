@@ -10,7 +10,7 @@ import yaml
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from momlint.analysers.bridged.plan.logins import link_login
+from momlint.plan.design import link_login
 from momlint.tools.compose.rabbitmq_definitions import link_uri
 from tests.deployments.designs.round_trip import check, round_trip
 from tests.support.budget import SCALE

@@ -6,10 +6,10 @@ import re
 import pytest
 import yaml
 
-from momlint.analysers.bridged.plan.design import design_of
 from momlint.deployments.plans.comparison import changes_of, next_record
 from momlint.deployments.plans.items import Effect
 from momlint.model.topology.load import load_source
+from momlint.plan.design import design_of
 from momlint.readers.interface import link_design
 from momlint.source.readers import read_any
 from momlint.tools.compose.numbers import Numbers

@@ -10,7 +10,7 @@ import yaml
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from momlint.analysers.bridged.plan.rabbitmq.name_patterns import any_of
+from momlint.plan.rabbitmq.name_patterns import any_of
 from momlint.readers.products.rabbitmq.syntax.patterns import safe_pattern
 from tests.support.budget import SCALE
 from tests.tools.compose.designs import render

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from momlint.analysers.bridged.plan.logins import OPERATOR, application_login, is_login_name, link_login, server_login
 from momlint.base.errors import UsageError
+from momlint.plan.design import OPERATOR, application_login, is_login_name, link_login, server_login
 from momlint.tools.compose.certificates import Authority, new_authority
 from momlint.tools.compose.folder import Folder
 from momlint.tools.compose.project import Certificate, Client, KeyStore, Project, Service, Trusted

@@ -9,12 +9,12 @@ from unittest.mock import patch
 import pytest
 
 from bench.deployments.edge_fleets import write_fleet
-from momlint.analysers.bridged.answers import affected, spread
-from momlint.analysers.bridged.answers.network import NamedNetwork
-from momlint.analysers.bridged.model.form import net_of
-from momlint.tools.fixing import deliveries
-from tests.analysers.bridged.brute import published
-from tests.analysers.bridged.engines import topology_of
+from momlint.answers.bridged import difference, walks
+from momlint.answers.bridged.versions import NamedNetwork
+from momlint.model.bridged.form import net_of
+from momlint.tools.fixing import trials
+from tests.prove.bridged.brute import published
+from tests.prove.bridged.engines import topology_of
 from tests.support.budget import SCALE
 from tests.support.repositories import run
 
@@ -72,13 +72,13 @@ def arrivals(text, origin, topic, exchange=None):
 @pytest.mark.slow
 @pytest.mark.parametrize("steps", [0, 10])
 def test_the_reductions_agree_with_simulation(steps, monkeypatch):
-    monkeypatch.setattr(affected, "_STEPS", steps)
+    monkeypatch.setattr(difference, "_STEPS", steps)
     rng, seen = random.Random(steps), Counter()
     for _ in range(25 * SCALE):
         before = edited(rng, random_fleet(rng))
         texts = [json.dumps(before), json.dumps(edited(rng, before))]
         nets = [net_of(topology_of(text)) for text in texts]
-        found = affected.affected_topics(*(NamedNetwork(net, net.names) for net in nets))
+        found = difference.affected_topics(*(NamedNetwork(net, net.names) for net in nets))
         for origin, topic in ((origin, topic) for origin in before["brokers"] for topic in TOPICS):
             levels = tuple(topic.split("/"))
             twins = [twin for prefix, twin in found.get(origin, {}).items() if levels[: len(prefix)] == prefix]
@@ -99,7 +99,7 @@ def test_the_reductions_agree_with_simulation(steps, monkeypatch):
 def test_diff_compares_one_edge_of_each_hub(tmp_path):
     old, new = write_fleet(tmp_path / "old", 40), write_fleet(tmp_path / "new", 40)
     (new / "edge1.conf").write_text((old / "edge1.conf").read_text().replace("alarm/# both", "alarm/# out"))
-    with patch.object(spread, "compute_outcome", wraps=spread.compute_outcome) as search:
+    with patch.object(walks, "compute_outcome", wraps=walks.compute_outcome) as search:
         _, output = run("diff", str(old), str(new), "--format=json")
     (change,) = json.loads(output)["deployments"][0]["changes"]
     assert (change["kind"], len(change["sources"]), change["destinations"]) == ("lost", 42, ["edge1"])
@@ -108,6 +108,6 @@ def test_diff_compares_one_edge_of_each_hub(tmp_path):
 
 @pytest.mark.slow
 def test_fix_compares_one_edge_of_each_hub(tmp_path):
-    with patch.object(deliveries, "compute_outcome", wraps=deliveries.compute_outcome) as search:
+    with patch.object(trials, "compute_outcome", wraps=trials.compute_outcome) as search:
         assert run("fix", str(write_fleet(tmp_path, 40, "loop")))[0] == 0
     assert 0 < search.call_count <= 2 * 6

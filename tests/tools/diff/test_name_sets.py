@@ -11,7 +11,7 @@ from itertools import product
 
 import pytest
 
-from momlint.analysers.bridged.answers.name_sets import NameSets
+from momlint.answers.bridged.losses import NameSets
 from momlint.findings import Position, Span
 from momlint.model.network.facts import NameRule, RuleSyntax
 

@@ -8,9 +8,9 @@ from collections.abc import Iterator
 from itertools import chain, combinations
 from typing import NamedTuple
 
+from momlint.checking import Options, lint_bytes, merge
 from momlint.findings import Finding, Severity
-from momlint.lint import Options, lint_bytes, merge
-from tests.analysers.routed.checks.recovery_topologies import Recovery, Row, plan
+from tests.rules.routed.recovery_topologies import Recovery, Row, plan
 from tests.tools.fixing.damaged_tables import FILE, RouteOracle, changed_rows, damaged, fix, rows_of
 
 #: The numbers of faults to inject per topology.

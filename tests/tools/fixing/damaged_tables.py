@@ -10,10 +10,10 @@ from itertools import combinations
 import networkx as nx
 import yaml
 
+from momlint.checking import Options, lint_bytes, merge
 from momlint.findings import Finding
-from momlint.lint import Options, lint_bytes, merge
 from momlint.tools.fixing.fixer import Fixer, FixResult
-from tests.analysers.routed.checks.recovery_topologies import Recovery, Row, plan
+from tests.rules.routed.recovery_topologies import Recovery, Row, plan
 
 FILE = "estate.yaml"
 #: The minimum share of topologies that must be fixed, with one fault and with several.

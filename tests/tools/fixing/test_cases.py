@@ -14,8 +14,8 @@ from typing import NamedTuple
 
 import pytest
 
+from momlint.checking import Options
 from momlint.findings import Severity
-from momlint.lint import Options
 from momlint.tools.fixing.fixer import Fixer
 from tests.readers.products.field_cases import CASES, EXPECTED
 from tests.support.checking import lint_files

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from momlint.analysers.catalogue import NO_FIX_PREFIX, Rule, load_rules
-from momlint.lint import Options
+from momlint.checking import Options
+from momlint.findings.catalogue import NO_FIX_PREFIX, Rule, load_rules
 from momlint.tools.fixing.fixer import Fixer, FixResult
 from tests.readers.products.field_cases import CASES
 from tests.support.paths import TESTS

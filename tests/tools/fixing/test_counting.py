@@ -9,9 +9,9 @@ from itertools import islice
 import networkx as nx
 import pytest
 
+from momlint.checking import Options
 from momlint.findings import Severity
-from momlint.lint import Options
-from tests.analysers.routed.checks.recovery_topologies import Row, plan
+from tests.rules.routed.recovery_topologies import Row, plan
 from tests.support.budget import SCALE
 from tests.tools.fixing.counting import DAMAGES, fewest, outcomes
 from tests.tools.fixing.damaged_tables import DOUBLE, SINGLE, damaged, fix, found

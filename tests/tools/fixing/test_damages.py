@@ -11,7 +11,7 @@ from collections import Counter
 
 import pytest
 
-from momlint.lint import Options
+from momlint.checking import Options
 from tests.support.budget import seeds
 from tests.tools.fixing.damaged_tables import (
     DOUBLE,

@@ -12,9 +12,9 @@ import networkx as nx
 import pytest
 import yaml
 
-from momlint.lint import Options
+from momlint.checking import Options
 from momlint.tools.fixing.fixer import Fixer
-from tests.analysers.routed.checks.recovery_topologies import Recovery, Row
+from tests.rules.routed.recovery_topologies import Recovery, Row
 from tests.support.budget import seeds
 from tests.support.checking import lint_files
 from tests.tools.fixing.damaged_tables import RouteOracle, changed_rows, damaged, fix, random_plan, rows_of

@@ -11,8 +11,8 @@ import pytest
 import yaml
 
 from momlint.base.rule_files import traits_of
+from momlint.checking import Options
 from momlint.findings import Severity
-from momlint.lint import Options
 from tests.reference.routed import RoutedNetwork
 from tests.reference.routed_answers import lost_routes, topology_with_tables
 from tests.reference.routed_generator import add_random_row, remove_random_row

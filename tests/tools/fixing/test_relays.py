@@ -12,8 +12,8 @@ from itertools import combinations
 import pytest
 import yaml
 
-from momlint.lint import Options, lint_bytes
-from tests.analysers.bridged.brute import Found, published, random_filter, random_overlay, random_topic
+from momlint.checking import Options, lint_bytes
+from tests.prove.bridged.brute import Found, published, random_filter, random_overlay, random_topic
 from tests.reference.bridged_topics import matches
 from tests.support.budget import seeds
 from tests.tools.fixing.damaged_tables import fix

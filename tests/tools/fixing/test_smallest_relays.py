@@ -15,9 +15,9 @@ from typing import NamedTuple
 import pytest
 import yaml
 
+from momlint.checking import Options
 from momlint.findings import Severity
-from momlint.lint import Options
-from tests.analysers.bridged.brute import published
+from tests.prove.bridged.brute import published
 from tests.support.budget import seeds
 from tests.tools.fixing.damaged_tables import fix, found
 

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from momlint.lint import Options
+from momlint.checking import Options
 from momlint.source.patching import comments
 from momlint.tools.fixing.fixer import Fixer, FixResult
 from tests.tools.fixing.damaged_tables import FILE, fix

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from momlint.tools.fixing import checker
+from momlint.tools.fixing import trials
 from tests.support.evidence import client, compose
 from tests.support.repositories import run, write
 
@@ -17,8 +17,8 @@ def project(addresses):
 
 
 def test_more_faults_need_no_more_trials(monkeypatch):
-    groupings, units_of = [], checker.units_of
-    monkeypatch.setattr(checker, "units_of", lambda *arguments: groupings.append(count) or units_of(*arguments))
+    groupings, units_of = [], trials.units_of
+    monkeypatch.setattr(trials, "units_of", lambda *arguments: groupings.append(count) or units_of(*arguments))
     for count in (3, 12):
         write({"compose.yaml": project(f"bus:{6000 + number}" for number in range(count))})
         exit_code, output = run("fix")

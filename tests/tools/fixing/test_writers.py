@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from momlint.lint import Options
+from momlint.checking import Options
 from momlint.tools.fixing.fixer import Fixer
 from tests.support.checking import lint_files
 

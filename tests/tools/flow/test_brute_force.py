@@ -10,16 +10,15 @@ from typing import Any
 import pytest
 import yaml
 
-from momlint.analysers.bridged.answers.causes import explain
-from momlint.analysers.bridged.answers.difference import Difference
-from momlint.analysers.bridged.answers.message import TracedMessage
-from momlint.analysers.bridged.answers.network import comparable_nets
-from momlint.analysers.bridged.answers.spread import travelling
-from momlint.analysers.bridged.matching.patterns import TooLarge
-from momlint.analysers.bridged.model.form import net_of
+from momlint.answers.bridged.difference import Difference
+from momlint.answers.bridged.message import TracedMessage, explain
+from momlint.answers.bridged.versions import comparable_nets
+from momlint.answers.bridged.walks import travelling
+from momlint.base.errors import TooLarge
 from momlint.findings.change_records import TopicDescription
-from tests.analysers.bridged.brute import GENERATORS, published, random_filter, random_topic
-from tests.analysers.bridged.engines import topology_of
+from momlint.model.bridged.form import net_of
+from tests.prove.bridged.brute import GENERATORS, published, random_filter, random_topic
+from tests.prove.bridged.engines import topology_of
 from tests.reference.bridged_topics import SEPARATORS, matches
 from tests.support.budget import seeds
 from tests.tools.flow.traced import traced

@@ -9,13 +9,13 @@ from pathlib import Path
 
 import pytest
 
-from momlint.analysers.bridged.answers.message import TracedMessage
-from momlint.analysers.bridged.model.form import net_of
+from momlint.answers.bridged.message import TracedMessage
 from momlint.cli import topologies
 from momlint.findings import Position, Span
 from momlint.findings.change_records import ClientChange
+from momlint.model.bridged.form import net_of
 from momlint.model.facts.clients import ClientHop, ClientName, Filters
-from momlint.run.reading import ReadingOptions
+from momlint.run.options import ReadingOptions
 from momlint.tools.diff.matching import RepositoryVersion, match
 from momlint.tools.diff.review import review
 from momlint.tools.flow.topology import OpenedTopology, topologies_of

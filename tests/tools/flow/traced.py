@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections import Counter
 
-from momlint.analysers.bridged.answers.message import TracedMessage
-from momlint.analysers.bridged.model.form import BridgedNetwork
+from momlint.answers.bridged.message import TracedMessage
+from momlint.model.bridged.form import BridgedNetwork
 
 
 def traced(net: BridgedNetwork, origin: str, topic: str) -> Counter[tuple[str, str]] | None:

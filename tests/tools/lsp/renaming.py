@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from momlint.analysers.registry import complete
 from momlint.base.access import Access
-from momlint.lint import FleetServices
+from momlint.checking import FleetServices
+from momlint.checking.reading import open_bytes
+from momlint.model.opened import Opened
+from momlint.rules.analysers import complete
 from momlint.source.patching import Patches
-from momlint.tools.fixing.refactor.names import uses
-from momlint.tools.fixing.refactor.renaming import rename
-from momlint.units.opening import Opened, open_bytes
+from momlint.tools.fixing.renaming import rename, uses
 
 
 def opened_of(text: str, file: str, instead: dict[str, bytes] | None = None) -> Opened:

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
+from momlint.checking import Options
 from momlint.findings import Report
-from momlint.lint import Options
 from momlint.tools.lsp.folder import Folder
 from momlint.tools.lsp.texts import EditorText
 from tests.source.random_edits import edited

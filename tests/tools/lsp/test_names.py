@@ -9,16 +9,15 @@ from typing import Any
 
 import pytest
 
+from momlint.checking import Options, report_on
 from momlint.findings import Place, Span
-from momlint.lint import Options, report_on
+from momlint.model.opened import Opened
 from momlint.model.topology.load import LoadedTopology
 from momlint.model.topology.resolution.brokers import BrokerResolver
 from momlint.model.topology.sections.selector_text import has_selector_syntax
 from momlint.readers.formats.registry import FORMATS
 from momlint.readers.inputs.discovery.discover import kind_on_disk
-from momlint.tools.fixing.refactor.names import uses
-from momlint.tools.fixing.refactor.renaming import RenameRefused
-from momlint.units.opening import Opened
+from momlint.tools.fixing.renaming import RenameRefused, uses
 from tests.support.paths import CHECKOUT
 from tests.tools.lsp.renaming import opened_of, renamed
 

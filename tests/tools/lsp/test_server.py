@@ -15,7 +15,7 @@ from pygls.exceptions import JsonRpcException
 
 from momlint import check
 from momlint.cli.converting.compose import render_compose
-from momlint.run.reading import ReadingOptions
+from momlint.run.options import ReadingOptions
 from tests.support.paths import CHECKOUT
 from tests.tools.compose.designs import shops
 from tests.tools.lsp.editor import Editor, run

@@ -9,11 +9,11 @@ from typing import Any
 import pytest
 
 from momlint.base.access import Access
-from momlint.lint import Options
+from momlint.checking import Options
+from momlint.checking.reading import open_bytes
 from momlint.tools.studio.editing import Editing
 from momlint.tools.studio.requests import RequestRefused
 from momlint.tools.studio.session import StudioSession
-from momlint.units.opening import open_bytes
 
 
 def edited(text: str, edit: Callable[[Editing], None]) -> str:

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from momlint.lint import Options
+from momlint.checking import Options
 from momlint.tools.studio.requests import RequestRefused
 from momlint.tools.studio.session import StudioSession
 from tests.tools.studio.editing import change

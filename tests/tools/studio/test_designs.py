@@ -4,7 +4,7 @@ import shutil
 
 import pytest
 
-from momlint.lint import Options
+from momlint.checking import Options
 from momlint.tools.studio.session import StudioSession
 from tests.support.paths import CHECKOUT
 

@@ -7,10 +7,10 @@ from collections.abc import Callable
 import pytest
 
 from momlint.base.access import Access
+from momlint.checking.reading import open_bytes
 from momlint.source.patching import Unpatchable
 from momlint.source.quoting import yaml_name
 from momlint.tools.studio.editing import Editing
-from momlint.units.opening import open_bytes
 from tests.tools.studio.editing import edited
 
 BLOCK = """\

@@ -2,7 +2,7 @@
 
 import pytest
 
-from momlint.lint import Options
+from momlint.checking import Options
 from momlint.tools.studio.requests import RequestRefused
 from momlint.tools.studio.session import StudioSession
 from tests.tools.studio.editing import change

@@ -4,7 +4,7 @@ import pytest
 import yaml
 
 import momlint
-from momlint.lint import Options
+from momlint.checking import Options
 from momlint.model.facts.forwarding import FORWARDING, is_router
 from momlint.model.topology.keys.reference import find_keys
 from momlint.tools.studio.fields import offered_fields

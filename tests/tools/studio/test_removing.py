@@ -12,8 +12,8 @@ import pytest
 import yaml
 
 from momlint.base.access import Access
+from momlint.checking.reading import open_bytes
 from momlint.tools.studio.editing import Editing
-from momlint.units.opening import open_bytes
 from tests.support.budget import SCALE, seeds
 
 ROUTED = """\

@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
+from momlint.checking import Options
 from momlint.findings.masking.placeholders import Placeholders
-from momlint.lint import Options
 from momlint.tools.studio.requests import RequestRefused
 from momlint.tools.studio.session import StudioSession
 from tests.support.paths import CHECKOUT

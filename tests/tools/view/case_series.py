@@ -13,7 +13,7 @@ from pathlib import Path
 
 import yaml
 
-from momlint.lint import Options
+from momlint.checking import Options
 from momlint.report.causes import by_cause
 from momlint.tools.view.gathering import MAX_TOPOLOGIES, gather
 from momlint.tools.view.page import page

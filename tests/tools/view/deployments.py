@@ -6,8 +6,8 @@ import json
 import re
 from pathlib import Path
 
-from momlint.run.arguments import Arguments
 from momlint.run.checking import Run
+from momlint.run.options import Arguments
 from momlint.tools.view.gathering import PageContent, gather
 from tests.cli.client_deployments import PLANT, SHOP
 from tests.run.changed_files import write_files

@@ -7,7 +7,7 @@ from typing import Any
 
 import yaml
 
-from tests.analysers.bridged.brute import random_filter, random_overlay, random_topic
+from tests.prove.bridged.brute import random_filter, random_overlay, random_topic
 
 Topology = dict[str, Any]
 

@@ -8,10 +8,10 @@ import random
 import pytest
 import yaml
 
-from momlint.lint import Options
+from momlint.checking import Options
 from momlint.tools.view.form import Picture
 from momlint.tools.view.gathering import PageOptions, SimulatedFailure, gather
-from tests.analysers.bridged.brute import published
+from tests.prove.bridged.brute import published
 from tests.reference.bridged_topics import matches
 from tests.support.budget import seeds
 from tests.tools.view.random_bridges import Topology, random_topology

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from momlint.lint import Options
+from momlint.checking import Options
 from momlint.tools.view.gathering import gather
 from momlint.tools.view.page import page
 from tests.support.paths import CHECKOUT

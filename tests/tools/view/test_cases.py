@@ -12,8 +12,8 @@ from typing import Any
 import networkx
 import pytest
 
-from momlint.analysers.bridged.answers import scenarios
-from momlint.lint import Options
+from momlint.answers.bridged import routes
+from momlint.checking import Options
 from momlint.tools.view import bridged, routed
 from momlint.tools.view.form import Picture
 from momlint.tools.view.gathering import gather
@@ -91,7 +91,7 @@ def test_cells_agree_with_shortest_paths(
     if is_sampled:
         monkeypatch.setattr(routed, "MAX_PROMISED", 0)
         monkeypatch.setattr(routed, "_SAMPLED", 1)
-        monkeypatch.setattr(scenarios, "_MOST", 3)
+        monkeypatch.setattr(routes, "_MOST", 3)
     for seed in seeds(1 if is_bridged else 5):
         topology = random_ring(seed, is_bridged=is_bridged)
         picture = drawn(tmp_path, json.dumps(topology, indent=1))

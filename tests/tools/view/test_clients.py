@@ -11,8 +11,8 @@ import pytest
 
 from momlint.model.facts.clients import ClientHop
 from momlint.model.network.lowering import Lowered
-from momlint.run.arguments import Arguments
 from momlint.run.checking import Run
+from momlint.run.options import Arguments
 from momlint.tools.view.gathering import PageContent, gather
 from momlint.tools.view.image import svg
 from momlint.tools.view.page import page

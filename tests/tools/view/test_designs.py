@@ -6,7 +6,7 @@ from xml.etree import ElementTree
 
 import pytest
 
-from momlint.lint import Options
+from momlint.checking import Options
 from momlint.tools.view.gathering import gather
 from momlint.tools.view.image import svg
 from momlint.tools.view.page import page

@@ -5,8 +5,8 @@ import random
 
 import pytest
 
-from momlint.analysers.bridged.answers import footprints
-from momlint.lint import Options
+from momlint.answers.bridged import walks
+from momlint.checking import Options
 from momlint.tools.view import bridged
 from momlint.tools.view.gathering import PageOptions, SimulatedFailure, gather
 from tests.support.budget import seeds
@@ -67,8 +67,8 @@ def test_sharing_changes_no_flow_and_no_path(seed, has_failure, tmp_path, monkey
     looking = PageOptions(SimulatedFailure(0, ("l0",), ()) if has_failure else None)
     options = Options(engine="graph", select=("MOM1",))
     (exact,) = gather([str(file)], options, looking=looking).pictures
-    monkeypatch.setattr("momlint.analysers.bridged.answers.patterns.REDUCE_FROM", 0)
-    monkeypatch.setattr("momlint.analysers.bridged.answers.patterns._MAX_LEAF_PATTERNS", 1000)
+    monkeypatch.setattr("momlint.answers.bridged.patterns.REDUCE_FROM", 0)
+    monkeypatch.setattr("momlint.answers.bridged.patterns._MAX_LEAF_PATTERNS", 1000)
     (shared,) = gather([str(file)], options, looking=looking).pictures
     assert contents(shared) == contents(exact)
 
@@ -78,8 +78,8 @@ def test_the_leaves_of_a_hub_share_one_search(tmp_path, monkeypatch):
     (tmp_path / "hub.conf").write_text("listener 1883\n")
     for number in range(80):
         (tmp_path / f"edge{number}.conf").write_text("listener 1883\nconnection up\naddress hub\ntopic a/# both\n")
-    crossed, searches = footprints._crossed, []
-    monkeypatch.setattr(footprints, "_crossed", lambda *arguments: searches.append(crossed(*arguments)) or searches[-1])
+    crossed, searches = walks._crossed, []
+    monkeypatch.setattr(walks, "_crossed", lambda *arguments: searches.append(crossed(*arguments)) or searches[-1])
     (picture,) = gather(sorted(map(str, tmp_path.iterdir())), Options(engine="graph")).pictures
     assert [len(topic.subscribers) for topic in picture.topics if topic.subscribers] == [80] * 81
     assert sum(map(bool, searches)) == 2

@@ -11,7 +11,7 @@ from xml.etree import ElementTree
 
 import pytest
 
-from momlint.lint import Options
+from momlint.checking import Options
 from momlint.tools.view.connecting import Board, Request
 from momlint.tools.view.curves import points_of
 from momlint.tools.view.form import Picture

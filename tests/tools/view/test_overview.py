@@ -9,7 +9,7 @@ from xml.etree import ElementTree
 
 import pytest
 
-from momlint.lint import Options
+from momlint.checking import Options
 from momlint.tools.view import routed
 from momlint.tools.view.gathering import PageContent, gather
 from momlint.tools.view.image import svg

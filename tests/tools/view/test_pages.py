@@ -16,7 +16,7 @@ from typing import Any
 import pytest
 
 from momlint.base.escaping import printable
-from momlint.lint import Options
+from momlint.checking import Options
 from momlint.tools.view.gathering import gather
 from momlint.tools.view.image import svg
 from momlint.tools.view.page import data_of, in_script, page

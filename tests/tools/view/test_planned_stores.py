@@ -6,10 +6,9 @@ from itertools import count, islice
 
 import pytest
 
-from momlint.analysers.bridged.plan.design import design_of
-from momlint.analysers.bridged.plan.nats.plan import NatsPlan
-from momlint.analysers.bridged.plan.servers import servers_of
-from momlint.lint import Options
+from momlint.checking import Options
+from momlint.plan.design import design_of, servers_of
+from momlint.plan.nats.plan import NatsPlan
 from momlint.tools.compose.numbers import Numbers
 from momlint.tools.compose.printing import printed
 from momlint.tools.compose.project import Refused

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from paho.mqtt.client import topic_matches_sub
 
-from momlint.lint import Options
+from momlint.checking import Options
 from momlint.tools.view.gathering import gather
 from momlint.tools.view.page import page
 from tests.support.budget import seeds

@@ -10,8 +10,8 @@ from xml.etree import ElementTree
 import pytest
 import yaml
 
-from momlint.analysers.bridged.answers import scenarios
-from momlint.lint import Options
+from momlint.answers.bridged import routes as scenarios
+from momlint.checking import Options
 from momlint.tools.view.form import Picture
 from momlint.tools.view.gathering import gather
 from momlint.tools.view.image import svg

@@ -6,15 +6,15 @@ import random
 
 import pytest
 
-from momlint.analysers.registry import complete
-from momlint.analysers.routed.overlay.build import build
 from momlint.base.access import Access
-from momlint.lint import Options
+from momlint.checking import Options
+from momlint.checking.reading import open_bytes
 from momlint.model.topology.load import LoadedTopology
+from momlint.prove.routed.next_hops.build import build
+from momlint.rules.analysers import complete
 from momlint.tools.view import routed
 from momlint.tools.view.form import DrawnPath, DrawOptions, PairDelivery, Picture, SourceLocations
 from momlint.tools.view.gathering import gather
-from momlint.units.opening import open_bytes
 from tests.support.budget import SCALE, seeds
 from tests.support.oracles import Oracle
 from tests.support.paths import CHECKOUT

@@ -9,12 +9,12 @@ from typing import Final, NamedTuple, Protocol
 
 from momlint.base.phrasing import phrase
 from momlint.base.read_cache import real_path
+from momlint.checking.base_revision import is_within
 from momlint.deployments.changes.connections.edits import EditableSpan, Edits
 from momlint.deployments.changes.connections.mentions import AddressMention
 from momlint.deployments.changes.connections.revisions import Revision, labels_of, name_at
 from momlint.deployments.changes.connections.sites import Client, Server, Site
 from momlint.deployments.changes.containers import mounted_paths
-from momlint.revisions.affected import is_within
 
 #: The doubts about an address in code, one in a list, and one in the file of another environment.
 ONLY_CODE: Final = "the program does not use this value"

@@ -13,14 +13,13 @@ from functools import cached_property, partial
 from typing import TYPE_CHECKING, Final
 
 from momlint.base.old_files import old_name, plain_name
+from momlint.checking import FileResult, Options
+from momlint.checking.base_revision import BaseCopy, may_supply_values
+from momlint.checking.results import add_problem
 from momlint.deployments.changes.connections.edits import Edits
 from momlint.deployments.changes.renames.check import RenameCheck
 from momlint.deployments.changes.renames.files import is_address_file, is_sample, suffix_of, word_lists
 from momlint.findings import Finding
-from momlint.lint import FileResult, Options
-from momlint.lint.results import add_problem
-from momlint.revisions.affected import may_supply_values
-from momlint.revisions.base_copy import BaseCopy
 
 if TYPE_CHECKING:
     from momlint.deployments.changes.connections.change import BrokenConnection, Change

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from momlint.base.old_files import old_name
 from momlint.findings import Position, Span
-from momlint.revisions.edited_lines import EditedLines, edited_lines
+from momlint.source.revisions.hunks import EditedLines, edited_lines
 
 
 class EditableSpan(NamedTuple):

@@ -9,11 +9,11 @@ from typing import NamedTuple
 
 from momlint.base.phrasing import fields_of, phrases_in, reason_of
 from momlint.base.rule_files import traits_of
+from momlint.checking import FileResult, Options
+from momlint.checking.suppressions import with_severity
 from momlint.deployments.changes.connections.change import BrokenConnection
 from momlint.deployments.changes.connections.edits import EditableSpan
 from momlint.findings import Finding, Severity
-from momlint.lint import FileResult, Options
-from momlint.lint.selection import with_severity
 from momlint.readers.checks.certainty import confirmed
 
 

@@ -8,6 +8,20 @@ from functools import cache, partial
 from typing import TYPE_CHECKING
 
 from momlint.base.literals import has_match
+from momlint.checking.base_revision import (
+    BaseCopy,
+    connected_files,
+    grouped_inputs,
+    is_grouped,
+    is_terraform,
+    names_in,
+    packaging_files,
+    text_of,
+)
+from momlint.checking.options import Options
+from momlint.checking.reading import units_of
+from momlint.checking.results import FileResult, guarded
+from momlint.checking.suppressions import apply_ignores, ignore_entries
 from momlint.deployments.changes.effects.discarding import DiscardAdvice
 from momlint.deployments.changes.effects.edited_containers import edited_containers
 from momlint.deployments.changes.effects.findings import LOSSES, count_judged, locate, needs_uses, problems_of
@@ -16,10 +30,6 @@ from momlint.deployments.changes.effects.mentions import Mention, added_entries,
 from momlint.deployments.changes.effects.records import Change, ChangeEffect, ManagedObjects
 from momlint.deployments.changes.effects.written import rendered_files, settled, without_repeats
 from momlint.findings import Finding, Problem
-from momlint.lint.failures import guarded
-from momlint.lint.options import Options
-from momlint.lint.results import FileResult
-from momlint.lint.selection import apply_ignores, ignore_entries
 from momlint.model.units import Deployment, Unit
 from momlint.readers.formats.helm import is_chart
 from momlint.readers.formats.terraform.affected import ModuleGraph
@@ -27,18 +37,8 @@ from momlint.readers.inputs.kinds import TOPOLOGY
 from momlint.readers.inputs.packagings import known_products
 from momlint.readers.inputs.reading.brokers import access_to
 from momlint.readers.inputs.topology_files.description import outlines_of
-from momlint.revisions.affected import (
-    connected_files,
-    grouped_inputs,
-    is_grouped,
-    is_terraform,
-    names_in,
-    packaging_files,
-)
-from momlint.revisions.base_copy import BaseCopy, text_of
 from momlint.source.values import folder_of, join
 from momlint.source.workspace import ReadTimeout, Workspace, attempt
-from momlint.units.listing import units_of
 
 if TYPE_CHECKING:
     from momlint.deployments.changes.effects.resulting import ResultingState

@@ -9,6 +9,7 @@ from functools import partial
 from typing import Final, NamedTuple
 
 from momlint.base.loading import load
+from momlint.checking.reading import open_unit, units_of
 from momlint.deployments.changes.effects.documents import field_value, location_in
 from momlint.deployments.changes.effects.identities import scope_in
 from momlint.deployments.changes.effects.records import FieldValue, ManagedObject, Protection, persistence_of
@@ -26,8 +27,6 @@ from momlint.source.credentials import mark_origins
 from momlint.source.gaps import Gap
 from momlint.source.template_variables import unknown_names
 from momlint.source.workspace import Workspace, attempt
-from momlint.units.listing import units_of
-from momlint.units.opening import open_unit
 
 _RESOURCE_NAME: Final = re.compile(r"[a-z0-9](?:[a-z0-9.-]{0,251}[a-z0-9])?")
 _WITHOUT_IMPORTS: Final = ("terraform", "cloudformation", "serverless")

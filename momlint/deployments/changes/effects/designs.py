@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from momlint.analysers.bridged.plan.design import design_of
 from momlint.base.errors import TooLarge
 from momlint.deployments.changes.effects.records import (
     Change,
@@ -22,6 +21,7 @@ from momlint.deployments.plans.items import Effect, Outcome, StoreName
 from momlint.deployments.plans.stores import may_shrink_stores, planned_stores
 from momlint.findings import Place
 from momlint.model.topology.load import LoadedTopology
+from momlint.plan.design import design_of
 
 
 def design_changes(olds: Sequence[LoadedTopology], news: Sequence[LoadedTopology]) -> Iterator[Change]:

@@ -4,14 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator
 
+from momlint.checking.base_revision import is_grouped, text_of
 from momlint.deployments.changes.effects.findings import not_compared
 from momlint.deployments.changes.effects.records import RevisionSpan
 from momlint.findings import Problem
 from momlint.model.units import Deployment, Unit
 from momlint.readers.formats.model import real_place
 from momlint.readers.products.distributions import DISTRIBUTIONS
-from momlint.revisions.affected import is_grouped
-from momlint.revisions.base_copy import text_of
 from momlint.source.workspace import Workspace
 
 

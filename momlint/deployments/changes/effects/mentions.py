@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 from momlint.base.drives import is_within
 from momlint.base.phrasing import phrase
+from momlint.checking.reading import open_unit
 from momlint.deployments.changes.effects.records import Change, RevisionSpan
 from momlint.findings import Place, Span
 from momlint.findings.locations import FILE_START
@@ -18,11 +19,10 @@ from momlint.model.topology.model import TopologyFile
 from momlint.model.topology.places.entry_places import discard_place, requirement_place
 from momlint.model.units import Deployment, Unit
 from momlint.readers.inputs.topology_files.description import outlines_of
-from momlint.revisions.edited_lines import line_blocks
 from momlint.source.decoding import Text
+from momlint.source.revisions.hunks import line_blocks
 from momlint.source.values import folder_of, join
 from momlint.source.workspace import Workspace, attempt
-from momlint.units.opening import open_unit
 
 
 class Mention(NamedTuple):

@@ -11,18 +11,18 @@ from typing import Final
 
 from momlint.base.old_files import is_old
 from momlint.base.phrasing import phrase
+from momlint.checking.merging import add_supplement, locations_of
+from momlint.checking.options import Options
+from momlint.checking.pipeline import lint_unit
+from momlint.checking.reading import units_of
+from momlint.checking.results import FileResult
 from momlint.deployments.changes.effects.findings import locate
 from momlint.deployments.changes.effects.resulting import KeptObject, ResultingState
 from momlint.findings import Finding, Related, Severity
-from momlint.lint.options import Options
-from momlint.lint.results import FileResult
-from momlint.lint.supplements import add_supplement, locations_of
-from momlint.lint.units import lint_unit
 from momlint.model.units import Deployment
 from momlint.readers.inputs.kinds import IGNORED
 from momlint.source.values import Table
 from momlint.source.workspace import Workspace
-from momlint.units.listing import units_of
 
 _MAX_CAUSES: Final = 3
 _HELP: Final = "follow the help for the old object, and ignore its finding once the object is gone"

@@ -14,11 +14,11 @@ from dataclasses import replace
 from typing import Final
 
 from momlint.base.drives import is_within
+from momlint.checking.base_revision import BaseCopy
 from momlint.deployments.changes.effects.findings import locate
 from momlint.deployments.changes.effects.records import Change, ChangeEffect
 from momlint.model.units import Deployment, Unit
 from momlint.model.written_files import COMPOSE_FILE, LIST_FILE, FileList, InvalidList, read_list
-from momlint.revisions.base_copy import BaseCopy
 from momlint.source.workspace import Workspace, attempt
 
 _APPLIED_BY_THE_START: Final = (

@@ -16,6 +16,9 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from momlint.checking.options import Options
+from momlint.checking.results import FileResult, add_problem
+from momlint.checking.suppressions import CHANGE_RULES
 from momlint.deployments.changes.regressions.lost_connections import LostConnections
 from momlint.deployments.changes.regressions.old_doubts import raise_regressions
 from momlint.deployments.changes.regressions.refused_files import (
@@ -27,9 +30,6 @@ from momlint.deployments.changes.regressions.refused_files import (
 )
 from momlint.deployments.changes.regressions.revisions import Revisions, TouchedDeployments
 from momlint.findings import Finding
-from momlint.lint.options import Options
-from momlint.lint.results import FileResult, add_problem
-from momlint.lint.selection import CHANGE_RULES
 from momlint.model.network.comments import suppressions_of
 from momlint.readers.checks.certainty import confirmed
 

@@ -15,6 +15,7 @@ from typing import NamedTuple
 from momlint.base.old_files import old_name
 from momlint.base.phrasing import listed, phrase
 from momlint.base.read_cache import real_path
+from momlint.checking.base_revision import is_within
 from momlint.deployments.changes.connections.repeated_connections import stopped_brokers
 from momlint.deployments.changes.containers import (
     asks_for,
@@ -39,7 +40,6 @@ from momlint.readers.checks.certainty import graded
 from momlint.readers.formats.guesses import Guess, GuessKind
 from momlint.readers.formats.model import Project, Service, real_place
 from momlint.readers.inputs.clients.reading import Running, applications_of
-from momlint.revisions.affected import is_within
 
 _Location = tuple[str, Span]
 #: A finding locates this many of the other callers.

@@ -34,10 +34,11 @@ from typing import Final
 from momlint.base.faults import FaultTrait, traits_in
 from momlint.base.hosts import is_loopback
 from momlint.base.spelling import is_slip
+from momlint.checking.base_revision import enclosing_paths
+from momlint.checking.results import FileResult
 from momlint.deployments.changes.containers import changed_variables, commands_in, mounted_paths, start_of, variable_at
 from momlint.deployments.changes.regressions.revisions import Client, Revisions, places_of
 from momlint.findings import Finding, Severity
-from momlint.lint.results import FileResult
 from momlint.model.network.addresses import Address
 from momlint.model.network.broker import Broker
 from momlint.model.opened import real_location
@@ -46,7 +47,6 @@ from momlint.readers.checks.certainty import ALTERNATIVES, confirmed, doubt_abou
 from momlint.readers.checks.hops.advertising import default_doubt
 from momlint.readers.formats.model import Project, Service
 from momlint.readers.products.applications.keys import read_key
-from momlint.revisions.affected import enclosing_paths
 
 _Line = tuple[str, int]
 #: The kinds of MOM808 in which the two ends of a connection disagree.

@@ -17,9 +17,9 @@ from momlint.base.faults import FaultTrait, fault_of
 from momlint.base.gitignore import is_ignored
 from momlint.base.phrasing import phrase, phrases_in, reason_of
 from momlint.base.spelling import is_slip
+from momlint.checking.results import FileResult
 from momlint.deployments.changes.regressions.revisions import Revisions, TouchedDeployments
 from momlint.findings import Problem, Span
-from momlint.lint.results import FileResult
 from momlint.readers.checks.certainty import graded
 from momlint.readers.formats.compose.samples import sample_for
 from momlint.readers.formats.kubernetes import KUSTOMIZATIONS

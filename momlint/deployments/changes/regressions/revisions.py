@@ -8,11 +8,12 @@ from dataclasses import replace
 from functools import cached_property
 from typing import NamedTuple
 
+from momlint.checking.base_revision import BaseCopy, text_of
+from momlint.checking.options import Options
+from momlint.checking.pipeline import analyse_and_adjust
+from momlint.checking.results import FileResult
 from momlint.deployments.changes.regressions.additions import Additions
 from momlint.findings import Finding, Span
-from momlint.lint.options import Options
-from momlint.lint.pipeline import analyse_and_adjust
-from momlint.lint.results import FileResult
 from momlint.model.network.addresses import Address
 from momlint.model.network.applications import Application
 from momlint.model.network.broker import Broker
@@ -23,7 +24,6 @@ from momlint.readers.inputs.clients.reading import applications_of, projects_aga
 from momlint.readers.inputs.opened import OpenedDeployment
 from momlint.readers.inputs.reading.packages import read_packages
 from momlint.readers.interface import open_deployment
-from momlint.revisions.base_copy import BaseCopy, text_of
 from momlint.source.decoding import Text
 from momlint.source.workspace import Workspace
 

@@ -12,6 +12,9 @@ from dataclasses import replace
 from functools import cached_property, partial
 
 from momlint.base.old_files import old_name
+from momlint.checking import FileResult, Options
+from momlint.checking.base_revision import ComparisonArguments
+from momlint.checking.results import add_problem
 from momlint.deployments.changes.renames.files import is_scanned
 from momlint.deployments.changes.renames.mentions import (
     NameMention,
@@ -21,13 +24,10 @@ from momlint.deployments.changes.renames.mentions import (
     showing_only,
 )
 from momlint.findings import CheckedRequirement, Span
-from momlint.lint import FileResult, Options
-from momlint.lint.results import add_problem
 from momlint.model.units import Unit
-from momlint.revisions.arguments import ComparisonArguments
-from momlint.revisions.edited_files import EditedFiles, has_content
-from momlint.revisions.moves import files_at, moved_files, path_below
 from momlint.source.decoding import Text
+from momlint.source.revisions.git import EditedFiles, has_content
+from momlint.source.revisions.hunks import files_at, moved_files, path_below
 
 
 class RenameCheck:

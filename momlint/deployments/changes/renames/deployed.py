@@ -7,6 +7,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from functools import partial
 
+from momlint.checking.reading import open_unit
 from momlint.deployments.changes.renames.cues import Cue
 from momlint.deployments.changes.renames.mentions import NameMention
 from momlint.deployments.changes.renames.services import Service, built_folder, nearest_folder, service_folders
@@ -16,7 +17,6 @@ from momlint.model.opened import Opened, real_location
 from momlint.model.units import Deployment, Unit
 from momlint.readers.inputs.clients.reading import applications_of, projects_again
 from momlint.source.workspace import Workspace, attempt
-from momlint.units.opening import open_unit
 
 
 class DeployedNames:

@@ -13,8 +13,8 @@ from momlint.deployments.changes.renames.files import is_settings, suffix_of, wo
 from momlint.deployments.changes.renames.scanning import literals_in
 from momlint.deployments.changes.renames.services import Service, with_workloads
 from momlint.findings import Span
-from momlint.revisions.edited_lines import line_blocks
 from momlint.source.decoding import Text
+from momlint.source.revisions.hunks import line_blocks
 
 #: A whole name or filter. One that ends with a separator is a prefix.
 _NAME: Final = re.compile(r"(?=.*[^\W\d_]{2})(?![\d.-]|.*://|.*\*\*|.*:\d+$)[\w.:/+#*>-]{2,255}(?<![._:/-])")

@@ -7,9 +7,6 @@ from collections.abc import Iterable, Iterator
 from functools import cache, cached_property, partial
 from typing import Final
 
-from momlint.analysers.bridged.model.form import net_of
-from momlint.analysers.bridged.model.requirements import requirements_of
-from momlint.analysers.bridged.storage.route_ends import RouteFinder
 from momlint.base.phrasing import counted, phrase
 from momlint.deployments.designs.context import DIFFERS, Difference, Sides, store_difference
 from momlint.deployments.designs.contradicted import FindStated, StatedValue
@@ -17,12 +14,15 @@ from momlint.deployments.designs.listed import DeployedLinks, without_shown, wit
 from momlint.deployments.designs.missing_stores import MissingStores
 from momlint.findings import Draft
 from momlint.findings.settings import Setting
+from momlint.model.bridged.form import net_of
+from momlint.model.bridged.requirements import requirements_of
 from momlint.model.facts import product_settings as facts
 from momlint.model.facts.queue_limits import ConfiguredLimit
 from momlint.model.facts.stores import Cluster, Store
 from momlint.model.network.clusters import location_of
 from momlint.model.topology.covering import covers
 from momlint.model.topology.partitions import StatedPartitions
+from momlint.prove.bridged.stores.routes import RouteFinder
 from momlint.readers.products.kafka.clustering.mirror_stores import REMOTE_TOPIC
 from momlint.readers.products.kafka.clustering.retention import retention_of
 from momlint.readers.products.kafka.membership import is_server

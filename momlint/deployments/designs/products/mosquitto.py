@@ -5,8 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 
-from momlint.analysers.bridged.plan.logins import OPERATOR
-from momlint.analysers.bridged.storage.backlog_settings import CONDITION as BACKLOG_LIMITS
 from momlint.base.phrasing import phrase
 from momlint.deployments.designs.compose import unserved_ports
 from momlint.deployments.designs.context import DIFFERS, Difference, Sides
@@ -19,6 +17,8 @@ from momlint.model.facts import product_settings as facts
 from momlint.model.facts.durability import Durability, of_filter
 from momlint.model.network.broker import Broker
 from momlint.model.network.clusters import location_of
+from momlint.plan.backlogs import CONDITION as BACKLOG_LIMITS
+from momlint.plan.design import OPERATOR
 
 
 def differences(sides: Sides) -> Iterator[Difference]:

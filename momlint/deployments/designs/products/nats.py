@@ -6,8 +6,6 @@ from collections.abc import Iterable, Iterator
 from functools import lru_cache
 from itertools import product
 
-from momlint.analysers.bridged.plan.logins import OPERATOR
-from momlint.analysers.bridged.plan.nats.plan import NatsPlan
 from momlint.base.errors import TooLarge
 from momlint.deployments.designs.compose import unserved_ports
 from momlint.deployments.designs.context import Difference, Sides
@@ -19,6 +17,8 @@ from momlint.deployments.designs.waiting_job import refused_waiting_job
 from momlint.findings.settings import Setting
 from momlint.model.facts import nats_settings as facts
 from momlint.model.topology.covering import covers
+from momlint.plan.design import OPERATOR
+from momlint.plan.nats.plan import NatsPlan
 from momlint.readers.products.nats.client_rights import maps_client_certificates
 
 

@@ -6,15 +6,13 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator
 from functools import cached_property, partial
 
-from momlint.analysers.bridged.model.bound_queues import BoundQueues
-from momlint.analysers.bridged.plan.rabbitmq.queues import Queues
-from momlint.analysers.bridged.storage.backlog_settings import CONDITION as BACKLOG_LIMITS
 from momlint.base.phrasing import phrase
 from momlint.deployments.designs.context import DIFFERS, Difference, Sides
 from momlint.deployments.designs.contradicted import FindStated, StatedValue
 from momlint.deployments.designs.listed import DeployedLinks, without_shown, without_shown_at
 from momlint.findings import Draft
 from momlint.findings.settings import Setting
+from momlint.model.bridged.stores import BoundQueues
 from momlint.model.facts import rabbitmq_settings as facts
 from momlint.model.facts.durability import Durability
 from momlint.model.facts.queue_limits import QUEUE_RULES
@@ -23,6 +21,8 @@ from momlint.model.network.broker import Broker
 from momlint.model.network.clusters import location_of
 from momlint.model.network.locations import Token
 from momlint.model.network.network import Link
+from momlint.plan.backlogs import CONDITION as BACKLOG_LIMITS
+from momlint.plan.rabbitmq.links import Queues
 from momlint.readers.products.rabbitmq.model import NodeSettings, Rabbit
 from momlint.readers.products.rabbitmq.nodes.enabled_plugins import EXCHANGE_FEDERATION
 

@@ -14,7 +14,7 @@ from momlint.tools.view.form import DrawnPart, Picture, ServerRole, SiteZone
 from momlint.tools.view.spellings import Spelling, topic_spelling
 
 if TYPE_CHECKING:
-    from momlint.analysers.bridged.answers.planned_stores import PlannedStore
+    from momlint.answers.bridged.stores import PlannedStore
     from momlint.model.facts.stores import Cluster, ClusterMember
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.resolved import Topic
@@ -90,7 +90,7 @@ def _server(member: ClusterMember, cluster: Cluster, broker: int) -> DrawnPart:
 
 
 def _stores(picture: Picture, loaded: LoadedTopology) -> list[PlannedStore]:
-    from momlint.analysers.bridged.answers.planned_stores import planned_stores
+    from momlint.answers.bridged.stores import planned_stores
     from momlint.tools.view.bridged_routes import within
 
     assert loaded.topology is not None

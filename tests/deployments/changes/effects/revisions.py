@@ -6,12 +6,12 @@ from contextlib import chdir
 import yaml
 
 from momlint.base.read_cache import ReadCache
+from momlint.checking.reading import units_of
 from momlint.deployments.changes.effects.deployed import read_deployed
 from momlint.deployments.changes.effects.pairing import compare_deployed
 from momlint.readers.inputs.deployment import contents_of
 from momlint.readers.inputs.discovery.discover import discover
 from momlint.source.workspace import Workspace
-from momlint.units.listing import units_of
 
 WORKSPACE = Workspace(folders=(".",))
 COMPOSE = """\

@@ -5,10 +5,10 @@ from pathlib import Path
 
 import pytest
 
+from momlint.checking.reading import open_unit
 from momlint.deployments.changes.effects.designs import design_changes
 from momlint.model.facts.forwarding import PLANNED_PRODUCTS
 from momlint.source.workspace import Workspace
-from momlint.units.opening import open_unit
 from tests.brokers.trials.change_named import named_designs
 from tests.support.paths import CHECKOUT
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from momlint.analysers.catalogue import load_rules
+from momlint.findings.catalogue import load_rules
 from tests.deployments.changes.effects.histories import check_change, edit, removed, topic
 from tests.support.repositories import check, codes
 

@@ -7,7 +7,7 @@ import pytest
 
 from momlint.findings.verdict import Assumption, State, Status
 from momlint.report.schema import inspect_schema, why_schema
-from tests.lint.deployments import CLOSED, OPEN, TO_HUB, bridge, compose, definitions, mosquittos, topology
+from tests.checking.deployments import CLOSED, OPEN, TO_HUB, bridge, compose, definitions, mosquittos, topology
 from tests.readers.checks.hops.chains import standings
 from tests.support.repositories import check, run, write
 

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from momlint.analysers.bridged.model.form import Need
+from momlint.checking import Options, lint_bytes
 from momlint.findings import Severity
-from momlint.lint import Options, lint_bytes
+from momlint.model.bridged.subscriptions import Need
 from momlint.model.network.broker import Broker
 from momlint.readers.products.registry import kind_of
 from tests.readers.products.activemq.configs import broker, listed, mixed, to

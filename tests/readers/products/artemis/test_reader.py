@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
+from momlint.checking import Options
 from momlint.cli import main
 from momlint.findings import Finding, Severity
-from momlint.lint import Options
 from momlint.model.network.broker import Broker
 from momlint.readers.products.registry import kind_of
 from tests.readers.products.artemis.configs import bridge, broker, cluster, federation, over_amqp, policy

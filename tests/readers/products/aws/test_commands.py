@@ -6,7 +6,7 @@ from itertools import permutations
 
 import pytest
 
-from momlint.lint import Options
+from momlint.checking import Options
 from momlint.tools.view.gathering import gather
 from tests.readers.products.aws.deployments import EVENTS, SNS, Deployment, allow
 from tests.support.paths import CHECKOUT

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from momlint.lint import Options
+from momlint.checking import Options
 from momlint.tools.view.gathering import gather
 from tests.readers.products.aws.named_resources import GRANT, TOPIC, queue
 from tests.support.repositories import check, codes, inspect, run, verdict, write

@@ -11,7 +11,6 @@ from typing import Any
 
 import pytest
 
-from momlint.analysers.solving.limits import SolverLimits
 from momlint.base.phrasing import reason_of
 from momlint.readers.products.aws.filters import smt
 from momlint.readers.products.aws.filters.examples import SERVICE_EVENT, ExampleSearch, find_example
@@ -20,6 +19,7 @@ from momlint.readers.products.aws.filters.matching import matches
 from momlint.readers.products.aws.filters.model import FilteredMessage, FilterScope, MessagePattern, Value
 from momlint.readers.products.aws.filters.parsing import MalformedPattern, parse_pattern
 from momlint.readers.products.aws.filters.values import classes_of, classify
+from momlint.solvers.sessions import SolverLimits
 from tests.support.budget import SCALE, seeds
 
 

@@ -5,10 +5,9 @@ import subprocess
 
 import pytest
 
-from momlint.lint import Options
+from momlint.checking import Options
+from momlint.checking.reading import open_unit, units_of
 from momlint.readers.inputs.discovery.discover import discover
-from momlint.units.listing import units_of
-from momlint.units.opening import open_unit
 from tests.readers.products.aws.joined_stacks import (
     BY_NAME,
     IMPORT,

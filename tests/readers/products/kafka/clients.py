@@ -3,7 +3,7 @@
 import yaml
 
 from momlint.cli.topologies import open_all
-from momlint.run.reading import ReadingOptions
+from momlint.run.options import ReadingOptions
 from tests.readers.products.kafka.strimzi_clusters import acl
 
 

@@ -8,8 +8,9 @@ from collections import Counter
 
 import pytest
 
-from momlint.analysers.bridged.matching.patterns import Constrained, Language, TopicSets, whole
 from momlint.base.regex.syntax import Malformed, Unsupported
+from momlint.model.bridged.filters import Language
+from momlint.model.bridged.topic_sets import Constrained, TopicSets, whole
 from tests.readers.inputs.packagings.common import dump, resource
 from tests.readers.products.kafka.mirror_flows import IDENTITY, clusters, flow
 from tests.support.paths import TESTS

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from momlint.base.regex.syntax import Malformed, Unsupported, parse
-from momlint.lint import Options
+from momlint.checking import Options
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.kafka.mirrors.globs import covers, globs_of
 from momlint.readers.products.properties_syntax import read_properties

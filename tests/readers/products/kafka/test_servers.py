@@ -12,7 +12,7 @@ import pytest
 
 from momlint.cli.topologies import open_all
 from momlint.model.facts.stores import Cluster
-from momlint.run.reading import ReadingOptions
+from momlint.run.options import ReadingOptions
 from tests.support.repositories import check, codes, inspect, mosquitto, run, verdict, write
 
 CP = "confluentinc/cp-kafka:7.4.0"

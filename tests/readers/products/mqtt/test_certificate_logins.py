@@ -6,7 +6,7 @@
 import pytest
 
 import momlint
-from momlint.analysers.bridged.plan.logins import Login
+from momlint.plan.design import Login
 from momlint.tools.compose.certificates import Authority, new_authority
 from momlint.tools.compose.project import Certificate
 from tests.support.repositories import write

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 import pytest
 
-from momlint.lint import Options
+from momlint.checking import Options
 from momlint.model.network.broker import Broker, BrokerView
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.config_tree import ConfigScalar, Items, Map, Value

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
+from momlint.checking import Options
 from momlint.findings import Report
-from momlint.lint import Options
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.config_tree import ConfigScalar, Items, Map, Value
 from momlint.readers.products.context import ReaderContext

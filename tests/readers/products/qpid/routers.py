@@ -5,8 +5,8 @@ from __future__ import annotations
 import json
 from pathlib import Path
 
+from momlint.checking import Options
 from momlint.findings import Report
-from momlint.lint import Options
 from tests.support.checking import lint_files
 
 

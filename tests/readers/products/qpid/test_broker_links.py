@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
+from momlint.checking import Options
 from momlint.cli.topologies import load
 from momlint.findings import Report
-from momlint.lint import Options
-from momlint.run.reading import ReadingOptions
+from momlint.run.options import ReadingOptions
 from tests.readers.products.qpid.broker_links import auto, container, link_route, pull, push, rabbitmq
 from tests.readers.products.qpid.routers import check, codes, manifest, router, section, to
 from tests.readers.products.told import told

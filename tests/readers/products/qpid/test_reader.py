@@ -11,12 +11,12 @@ from textwrap import indent
 import networkx as nx
 import pytest
 
-from momlint.analysers.routed.overlay.build import build_overlay
-from momlint.analysers.routed.overlay.following import walk
+from momlint.checking import Options
 from momlint.cli.topologies import load
-from momlint.lint import Options
-from momlint.run.reading import ReadingOptions
-from momlint.run.workers.inventory import tables_of
+from momlint.prove.routed.next_hops.build import build_overlay
+from momlint.prove.routed.next_hops.routing import walk
+from momlint.run.options import ReadingOptions
+from momlint.tools.inventory.export import tables_of
 from tests.readers.products.qpid.routers import check, codes, manifest, router, section, to
 from tests.readers.products.told import verdict
 from tests.support.budget import seeds

@@ -3,7 +3,7 @@
 import json
 
 from momlint.cli.topologies import load
-from momlint.run.reading import ReadingOptions
+from momlint.run.options import ReadingOptions
 
 
 def compose_files(definitions, settings="", **applications):

@@ -5,7 +5,7 @@ import json
 import yaml
 
 from momlint.base.access import Access
-from momlint.units.opening import open_bytes
+from momlint.checking.reading import open_bytes
 from tests.support.repositories import write
 
 LOAD = "load_definitions = /etc/rabbitmq/definitions.json\n"

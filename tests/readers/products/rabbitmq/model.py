@@ -12,7 +12,7 @@ from collections import Counter
 from dataclasses import dataclass, field
 from typing import Any
 
-from tests.analysers.bridged.brute import random_filter
+from tests.prove.bridged.brute import random_filter
 from tests.reference.bridged_topics import matches
 
 TYPES = ["topic", "topic", "topic", "direct", "fanout"]

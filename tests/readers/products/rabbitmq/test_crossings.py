@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
+from momlint.checking import Options
 from momlint.findings import Finding
-from momlint.lint import Options
 from tests.readers.products.rabbitmq import clusters as rabbit_clusters
 from tests.readers.products.rabbitmq.definitions import binding, definitions, exchange, queue, shovel
 from tests.readers.products.shovelling import RABBIT

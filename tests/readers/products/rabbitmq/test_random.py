@@ -10,7 +10,7 @@ from collections import Counter
 
 import pytest
 
-from tests.analysers.bridged import brute
+from tests.prove.bridged import brute
 from tests.readers.products.rabbitmq.model import KEYS, definitions, published, random_clusters
 from tests.readers.products.rabbitmq.predictions import Judged, name_of
 from tests.support.budget import seeds

@@ -10,11 +10,11 @@ from pathlib import Path
 
 import pytest
 
+from momlint.checking import Options
 from momlint.findings import Report, Severity
-from momlint.lint import Options
 from momlint.model.network.topics import covered, example, matches, normal, shared
 from momlint.readers.products.rabbitmq.model import Rabbit
-from tests.analysers.bridged.brute import random_filter
+from tests.prove.bridged.brute import random_filter
 from tests.readers.products.memory_files import read_bytes
 from tests.readers.products.rabbitmq.definitions import (
     ALL,

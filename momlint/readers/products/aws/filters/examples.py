@@ -12,8 +12,6 @@ from collections.abc import Iterable
 from functools import lru_cache
 from typing import NamedTuple
 
-from momlint.analysers.solving.contexts import own_contexts
-from momlint.analysers.solving.limits import GaveUp
 from momlint.base.errors import InternalError
 from momlint.base.phrasing import phrase
 from momlint.readers.products.aws.filters.fields import Choice, MessageShape, fields_of, holds, message_of
@@ -22,6 +20,8 @@ from momlint.readers.products.aws.filters.matching import matches
 from momlint.readers.products.aws.filters.model import FilterCondition, FilteredMessage, MessagePattern, Test, TextTest
 from momlint.readers.products.aws.filters.smt import FilterQuery
 from momlint.readers.products.aws.filters.values import classes_of
+from momlint.solvers.sessions import GaveUp
+from momlint.solvers.with_z3 import own_contexts
 
 #: Matches the events of AWS services.
 SERVICE_EVENT = MessagePattern((((FilterCondition("body.source", (TextTest(("aws.", "")),)),),),))

@@ -8,11 +8,11 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from momlint.analysers.solving.choose import DEFAULT, open_session
-from momlint.analysers.solving.limits import SolverLimits
 from momlint.base.rendering import template
 from momlint.readers.products.aws.filters.fields import Choice, MessageField
 from momlint.readers.products.aws.filters.model import FieldAbsent, MessagePattern, UnknownTest
+from momlint.solvers.choose import DEFAULT, open_session
+from momlint.solvers.sessions import SolverLimits
 
 #: A limit on steps, unlike one on time, gives the same answer on every machine.
 _LIMITS = SolverLimits(rlimit=20_000_000)

@@ -1,4 +1,0 @@
-"""Checks requirements and subscriptions in one topology, and explains why a message does not arrive.
-
-Start with `delivery`.
-"""

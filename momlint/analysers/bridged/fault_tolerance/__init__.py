@@ -1,4 +1,0 @@
-"""Checks delivery, loops and duplicates after links and brokers fail.
-
-Start with `failures`.
-"""

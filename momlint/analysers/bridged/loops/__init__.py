@@ -1,4 +1,0 @@
-"""Reports loops and duplicates, and searches for edits that remove them safely.
-
-Start with `diagnosis`.
-"""

@@ -1,4 +1,0 @@
-"""Splits topics into tokens, compiles filters into automata, and decides whether a set of topics is empty.
-
-Start with `patterns`.
-"""

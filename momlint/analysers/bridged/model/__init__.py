@@ -1,4 +1,0 @@
-"""Describes a bridged topology for the checks: its links, requirements, stores and failure scenarios.
-
-Start with `form`.
-"""

@@ -1,4 +1,0 @@
-"""Suggests entries for `topics` from the links and clients of a topology.
-
-Start with `current_flows`.
-"""

@@ -1,1 +1,0 @@
-"""Implements the rules for publish/subscribe clients, one per module."""

@@ -1,6 +1,0 @@
-"""Check that the recovery protocol makes brokers agree on a colour although messages are delayed or lost (MOM410).
-
-The check is bounded in the numbers of brokers, failures and lost messages. Start with `world`, which defines the model.
-`explore` and `smt` are the two engines, and `replay` validates their counterexamples. `queries` runs them on the
-subnetworks from `parts`, and `reporting` builds the finding.
-"""

@@ -1,0 +1,269 @@
+"""Lists every topic of a file that was checked by class, although the result has only one of each class.
+
+Finds the stems that a comparison of two versions of a topology file needs.
+
+If the network is the same, a stem with the same rows has the same result, so only the others need a comparison. An edit
+of the network can affect any stem. Stems that share a class in both versions still change in the same way.
+
+Picks a *sample* for a command that cannot read all rows: the anchors, and the few stems that it is about.
+
+`trace` needs the stem of its topic, and `view` those of the failing classes. `versions` picks for a comparison.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+import numpy as np
+
+from momlint.base.table_limit import Dependent
+from momlint.checking.large_tables.slices import Catalogue, Slice, Unreadable, locations_of
+
+if TYPE_CHECKING:
+    from numpy.typing import NDArray
+
+    from momlint.checking.large_tables.rows import TableRows
+    from momlint.checking.options import Options
+    from momlint.checking.results import FileResult
+    from momlint.findings import CheckedRequirement
+    from momlint.model.topology.resolved import Broker, Topic
+
+
+_UNITS_AT_ONCE: Final = 2_000
+
+#: `by_class` keeps every stem if they are this few.
+_MAX_LISTED: Final = 1_000
+
+#: The most stems of a sample. Their rows must be few enough for the ordinary reader.
+MAX_STEMS: Final = 20_000
+#: A diagram has at most this many stems with a finding, and this many for a pair of brokers.
+_MAX_DRAWN, _MAX_FOR_PAIR = 500, 20
+
+
+def resolved_topics(catalogue: Catalogue) -> Iterator[tuple[Sequence[Broker], Topic, list[str]]]:
+    """Yield the entries of the anchors and of one unit of each class.
+
+    Each comes after the brokers that its numbers refer to, and before the names that it stands for.
+    """
+    units = [*catalogue.sizes]
+    groups = [units[start : start + _UNITS_AT_ONCE] for start in range(0, len(units) or 1, _UNITS_AT_ONCE)]
+    for number, slice_ in enumerate(catalogue.cut(groups)):
+        topology = slice_.opened().topologies[0].topology
+        if topology is None:
+            continue  # The findings have the input error.
+        for topic in topology.topics:
+            if catalogue.unit_of(topic.filter) in catalogue.sizes:
+                yield topology.brokers, topic, catalogue.names_like(topic.filter)
+            elif number == 0:  # Every slice has it.
+                yield topology.brokers, topic, [topic.filter]
+
+
+class MemberRows:
+    """Finds the row of each topic that a requirement stands for."""
+
+    def __init__(self, catalogue: Catalogue, requirements: Sequence[CheckedRequirement]) -> None:
+        self._catalogue = catalogue
+        self._members = catalogue.members(catalogue.sizes)
+        files = {entry.file for entry in requirements if entry.alike > 1}
+        self._tables: dict[str, _RowsByUnit] = {}
+        for rows, units in zip(catalogue.units.tables, catalogue.units.of_rows, strict=True):
+            if own_files := files.intersection(rows.table.files()):
+                by_unit = _RowsByUnit(rows, units, catalogue.units.prefixes_of(rows))
+                self._tables.update(dict.fromkeys(own_files, by_unit))
+
+    def of(self, entry: CheckedRequirement) -> list[tuple[str, str, int]]:
+        """Return the name, the file and the line of each topic."""
+        name, line = entry.stated_filter or entry.topic, entry.span.start.line
+        if entry.alike == 1:
+            return [(name, entry.file, line)]
+        unit = self._catalogue.unit_of(name)
+        assert unit is not None
+        members = self._members[unit]
+        # The overlap of a row with a written entry may have the location of that entry.
+        locations = [(entry.file, line)] * len(members)
+        if table := self._tables.get(entry.file):
+            locations = table.locations_like(unit, (entry.file, line), [*members])
+        prefix = self._catalogue.stems.split(name)[0]
+        return [(f"{prefix}{stem}", *at) for stem, at in zip(members.values(), locations, strict=True)]
+
+
+class _RowsByUnit:
+    """The rows of one table. `units` and `prefixes` have the number of each row's unit and prefix."""
+
+    def __init__(self, rows: TableRows, units: NDArray[np.int64], prefixes: NDArray[np.int64]) -> None:
+        # Shapes may differ only in the spaces around their cells.
+        numbers: dict[tuple[str, ...], int] = {}
+        shapes = np.array([numbers.setdefault(tuple(values.values()), len(numbers)) for values in rows.shapes])
+        # The units of a class have the same shapes and prefixes, so this order puts their rows at the same offsets.
+        order = np.lexsort((prefixes, shapes[rows.shape_numbers], units))
+        self._units = units[order]
+        self._locations = rows.table.locations_of(rows.positions[order].tolist())
+
+    def locations_like(self, unit: int, location: tuple[str, int], members: Sequence[int]) -> list[tuple[str, int]]:
+        """Return the row of each member that corresponds to the row of `unit` at a location."""
+        start, end = self._units.searchsorted([unit, unit + 1]).tolist()
+        # A quoted cell may put the location on a later line of its row.
+        earlier = [own for own in self._locations[start:end] if own[0] == location[0] and own <= location]
+        offset = self._locations[start:end].index(max(earlier))
+        return [self._locations[first + offset] for first in self._units.searchsorted(members).tolist()]
+
+
+class Change(NamedTuple):
+    """The stems whose rows differ, and those that both samples need whatever has changed."""
+
+    edited: set[str]
+    needed: set[str | None]
+    #: Whether the YAML is the same, and so are the tables without names of topics.
+    has_same_entries: bool
+
+
+def change_between(old: Catalogue, new: Catalogue) -> Change:
+    """Compare the rows of two versions."""
+    old_rows, new_rows = _rows_by_stem(old, new)
+    edited = {stem for stem, _ in old_rows.items() ^ new_rows.items()}
+    needed = set(_stems_with_new_prefixes(old, new))
+    for catalogue in (old, new):
+        needed.update(catalogue.units.stems[unit] for unit in catalogue.anchors)
+    return Change(edited, needed, _entries_of(old) == _entries_of(new))
+
+
+def _rows_by_stem(*catalogues: Catalogue) -> Iterator[dict[str, int]]:
+    """Yield for each version a number for the rows of each stem. Equal rows get the same number in all versions."""
+    numbers: dict[tuple[object, ...], int] = {}
+    for catalogue in catalogues:
+        units = catalogue.units
+        is_ordered = any(rows.layout.is_ordered for rows in units.tables)
+        folder = os.path.dirname(catalogue.file) or os.curdir
+        files = {rows: os.path.relpath(rows.table.file, folder) for rows in units.tables}
+        patterns = units.patterns()
+        of_pattern = {}
+        for pattern in set(patterns):
+            rows = [(files[row.rows], row.prefix, *row.values.items()) for row in units.rows_of(pattern)]
+            of_pattern[pattern] = numbers.setdefault(tuple(rows if is_ordered else sorted(rows)), len(numbers))
+        yield dict(zip(units.numbers, map(of_pattern.__getitem__, patterns), strict=False))
+
+
+def _entries_of(catalogue: Catalogue) -> list[object]:
+    entries: list[object] = [*catalogue.texts.values()]
+    for rows in catalogue.rows:
+        if not rows.layout.core:
+            entries.append([rows.shapes[number] for number in rows.shape_numbers.tolist()])
+    return entries
+
+
+def _has_same_links_and_levels(old: Catalogue, new: Catalogue) -> bool:
+    """Return whether the rows of topics and filters make the same links and service levels."""
+    return [rows.network_cells() for rows in old.units.tables] == [rows.network_cells() for rows in new.units.tables]
+
+
+def _stems_with_new_prefixes(old: Catalogue, new: Catalogue) -> Iterator[str | None]:
+    """Yield the stems that start with a level that only the other version adds or strips, and what follows it.
+
+    If a new link adds `eu.`, the old stems `eu.orders` and `orders` become one, so the old sample needs both.
+    """
+    for own, other in ((old, new), (new, old)):
+        levels = tuple(set(other.stems.levels).difference(own.stems.levels))
+        if levels:
+            for stem in own.units.numbers:
+                if stem.startswith(levels):
+                    yield from _endings(stem, own.stems.separator)
+
+
+def _endings(stem: str, separator: str) -> Iterator[str]:
+    """Yield a stem, and the rest after each of its levels."""
+    while stem:
+        yield stem
+        stem = stem.partition(separator)[2]
+
+
+def by_class(old: Catalogue, new: Catalogue) -> dict[str | None, int]:
+    """Return the stems to compare, each with the number of stems that it stands for. Raise `Dependent`."""
+    change = change_between(old, new)
+    affected = change.edited
+    if not (change.has_same_entries and _has_same_links_and_levels(old, new)):
+        affected = {*old.units.numbers, *new.units.numbers}
+    candidates = sorted(affected - change.needed)
+    sizes = dict.fromkeys(change.needed, 1)
+    if len(candidates) <= _MAX_LISTED:
+        sizes.update(dict.fromkeys(candidates, 1))
+    else:
+        old_classes, new_classes = class_numbers(old), class_numbers(new)
+        first_of_classes: dict[tuple[int | None, int | None], str] = {}
+        for stem in candidates:
+            first = first_of_classes.setdefault((old_classes.get(stem), new_classes.get(stem)), stem)
+            sizes[first] = sizes.get(first, 0) + 1
+    if len(sizes) > MAX_STEMS:
+        raise Dependent(f"the change concerns more than {MAX_STEMS:,} classes of topics")
+    return sizes
+
+
+def catalogue_of(file: str, options: Options) -> Catalogue:
+    """Read the tables of a topology file. Raise `Dependent`, also after an input error."""
+    try:
+        return Catalogue(file, options)
+    except Unreadable as error:
+        raise Dependent("a table or the network has an input error") from error
+
+
+def sample_of(catalogue: Catalogue, stems: Collection[str | None]) -> Slice:
+    """Return the slice with the anchors and some stems. None stands for the rows that are not data."""
+    units = catalogue.units
+    chosen = [units.numbers[stem] for stem in stems if stem in units.numbers]
+    if None in stems:
+        chosen += range(len(units.numbers), len(units.stems))
+    return catalogue.cut([chosen])[0]
+
+
+def one_of_each_class(catalogue: Catalogue) -> list[str | None]:
+    """Return the stem that stands for each class. Raise `Dependent` if they are too many for a sample."""
+    if len(catalogue.sizes) > MAX_STEMS:
+        raise Dependent(f"its topics form more than {MAX_STEMS:,} classes")
+    return [catalogue.units.stems[unit] for unit in catalogue.sizes]
+
+
+def class_numbers(catalogue: Catalogue) -> dict[str | None, int]:
+    """Return the number of each stem's class. The anchors have none."""
+    stems, numbers = catalogue.units.stems, {}
+    for number, members in enumerate(catalogue.classes):
+        numbers.update(dict.fromkeys(map(stems.__getitem__, members), number))
+    return numbers
+
+
+def stems_with_findings(catalogue: Catalogue, result: FileResult) -> Iterator[str | None]:
+    """Yield the stems that do not simply hold in the `result` of all classes."""
+    concerned = {id_ for finding in result.findings for id_ in finding.concerns or ()}
+    for entry in result.proof.requirements:
+        if entry.violated or entry.undecided or entry.id in concerned or (entry.unchecked and not entry.input_error):
+            yield catalogue.stems.split(entry.stated_filter or entry.topic)[1]
+    located = {location for finding in result.findings for location in locations_of(finding)}
+    for rows, units in zip(catalogue.units.tables, catalogue.units.of_rows, strict=True):
+        for unit in units[rows.rows_at(located)].tolist():
+            yield catalogue.units.stems[unit]
+
+
+def drawn_sample(catalogue: Catalogue, result: FileResult, pairs: Iterable[Sequence[str]]) -> Slice:
+    """Return the sample for a diagram. It has the stems with a finding, and some for each pair of brokers."""
+    stems = [*dict.fromkeys(stems_with_findings(catalogue, result))]
+    if len(stems) > _MAX_DRAWN:
+        numbers = class_numbers(catalogue)
+        first_of_class: dict[int | None, str | None] = {}
+        for stem in stems:
+            first_of_class.setdefault(numbers.get(stem), stem)
+        stems = [*first_of_class.values()][:_MAX_DRAWN]
+    for brokers in pairs:
+        stems += [*_stems_naming(catalogue, brokers)][:_MAX_FOR_PAIR]
+    return sample_of(catalogue, stems)
+
+
+def _stems_naming(catalogue: Catalogue, brokers: Sequence[str]) -> Iterator[str | None]:
+    """Yield a stem of each class that has one row with all the `brokers` in its cells."""
+    units = catalogue.units
+    patterns = units.patterns()
+    for unit in catalogue.sizes:
+        for row in units.rows_of(patterns[unit]):
+            cells = " ".join(row.values.values())
+            if all(broker in cells for broker in brokers):
+                yield units.stems[unit]
+                break

@@ -1,0 +1,256 @@
+"""Runs `momlint.checking.pipeline` for each unit of a run, with stored results, progress and error handling.
+
+The stages of one check, in order.
+
+1. Read: `open_input` parses the files, and keeps the location of each value.
+2. Validate: it then calls pydantic's models, and resolves the names to a topology.
+3. Analyse: `analyse_input` calls the analysers, which use the graph search, the Jinja2 templates and z3.
+4. Adjust: `_adjust` accounts for incomplete input, and moves findings to the lines that need the edit.
+5. Decide: `merge` applies suppressions and the baseline, and decides one verdict for all units.
+6. Word: the caller passes the report to `momlint.report`.
+
+A file with a large table of topics passes them in slices (`momlint.lint.classes`).
+
+Error handling and the cache (`momlint.checking.pipeline`) and the workers (`momlint.run.workers`) wrap these stages.
+
+Loads the passes that search for causes, only for the inputs that need them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Sequence
+from contextlib import closing, nullcontext
+from functools import partial
+from typing import Final, Protocol, TypeAlias
+
+from momlint.base.fingerprints import traced
+from momlint.base.phrasing import counted, phrase
+from momlint.base.spreading import spread
+from momlint.base.table_limit import Dependent, LargeTables, stopping_at
+from momlint.base.tracing import Query
+from momlint.checking.adjusting import (
+    analyse_input,
+    apply,
+    as_undeployed,
+    deployment_passes,
+    is_undeployed,
+    locate_findings,
+    offer_allowing_duplicates,
+)
+from momlint.checking.analysing import open_content, open_input
+from momlint.checking.merging import merge
+from momlint.checking.options import Options
+from momlint.checking.results import FileResult, guarded, suppresses_undelivered, undecided_file, with_understanding
+from momlint.findings import Report, Severity
+from momlint.model.opened import Opened
+from momlint.model.units import Unit, first_file
+from momlint.prove.interface import FleetServices
+
+#: Builds the report from the results of all units.
+Finish: TypeAlias = Callable[[Iterable[FileResult], Options], Report]
+
+#: The services of a check that runs without workers.
+ALONE: Final = FleetServices()
+
+
+class StoredResults(Protocol):
+    """The results of earlier runs."""
+
+    def get(self, unit: Unit) -> FileResult | None:
+        """Return the result of a unit, if it still holds."""
+
+    def put(self, unit: Unit, result: FileResult, queries: Collection[Query]) -> None:
+        """Store a result with the queries behind it."""
+
+
+def lint_units(
+    units: Sequence[Unit],
+    options: Options,
+    read_stdin: Callable[[], bytes] | None = None,
+    progress: Callable[[str], None] | None = None,
+    stored: StoredResults | None = None,
+    finish: Finish = merge,
+) -> Report:
+    """Check the deployments and topologies that have no `stored` result.
+
+    `momlint.run.workers` gives the same report.
+    """
+    results = [stored.get(unit) if stored and unit != "-" else None for unit in units]
+    missing = [number for number, result in enumerate(results) if result is None]
+    checks = [
+        partial(_lint_traced, units[number], options, is_traced=stored is not None)
+        for number in missing
+        if units[number] != "-"
+    ]
+    with closing(spread(checks)) as outcomes:
+        for number in missing:
+            unit = units[number]
+            if progress is not None:
+                progress(_progress_text(unit, f"{number + 1} of {len(units)}"))
+            if unit == "-":
+                results[number] = _lint_stdin_within_memory(read_stdin, options)
+            elif (outcome := next(outcomes)) is None:
+                results[number] = _out_of_memory(first_file(unit), options)
+            else:
+                results[number] = outcome[0]
+                if stored:
+                    stored.put(unit, *outcome)
+    return finish(filter(None, results), options)
+
+
+def _progress_text(unit: Unit, position: str) -> str:
+    if isinstance(unit, str):
+        return f"file {position}: {first_file(unit)}"
+    return f"deployment {position}: {counted(len(unit.files), 'file')}, {first_file(unit)}"
+
+
+def _lint_traced(unit: Unit, options: Options, *, is_traced: bool) -> tuple[FileResult, set[Query]] | None:
+    """Return the result of a unit with the queries behind it, or None if memory runs out."""
+    queries: set[Query] = set()
+    try:
+        with traced(queries) if is_traced else nullcontext():
+            return lint_unit(unit, options), queries
+    except MemoryError:
+        return None
+
+
+def _lint_stdin_within_memory(read_stdin: Callable[[], bytes] | None, options: Options) -> FileResult:
+    try:
+        return lint_stdin(read_stdin, options)
+    except MemoryError:
+        return _out_of_memory(options.stdin_name, options)
+
+
+def _out_of_memory(file: str, options: Options) -> FileResult:
+    return undecided_file(file, phrase("out-of-memory"), "use a machine with more memory", options)
+
+
+def lint_unit(unit: Unit, options: Options, services: FleetServices = ALONE) -> FileResult:
+    """Check a topology file or a deployment. A failure becomes part of the result."""
+    return guarded(partial(run_pipeline, unit, options, services), first_file(unit), options)
+
+
+def lint_stdin(read_stdin: Callable[[], bytes] | None, options: Options, services: FleetServices = ALONE) -> FileResult:
+    """Check the content that `read_stdin` returns."""
+    return lint_bytes(read_stdin() if read_stdin is not None else b"", options.stdin_name, options, services)
+
+
+def lint_bytes(data: bytes, file: str, options: Options, services: FleetServices = ALONE) -> FileResult:
+    """Check the content of one file. Findings and relative paths use the name `file`."""
+    return guarded(
+        lambda: analyse_and_adjust(open_content(data, file, options, services), options, services), file, options
+    )
+
+
+def run_pipeline(unit: Unit, options: Options, services: FleetServices = ALONE) -> FileResult:
+    """Read, validate, analyse and adjust one unit. A written folder may also need a check of its design alone."""
+    if isinstance(unit, str) or unit.written_folder is None:
+        return _run_stages(unit, options, services)
+    from momlint.checking.written_folders import check_written
+
+    return check_written(unit, options, partial(_run_stages, services=services))
+
+
+def _run_stages(unit: Unit, options: Options, services: FleetServices) -> FileResult:
+    try:
+        with stopping_at(options.rows_for_classes if isinstance(unit, str) else None):
+            opened = open_input(unit, options, services)
+    except LargeTables:
+        opened = None  # Leave the handler, whose traceback keeps the table in memory.
+    if opened is None:
+        assert isinstance(unit, str)
+        result = _lint_by_topic_class(unit, options, services)
+    else:
+        result = analyse_and_adjust(opened, options, services)
+    return as_undeployed(result) if is_undeployed(unit, options.workspace()) else result
+
+
+def _lint_by_topic_class(file: str, options: Options, services: FleetServices) -> FileResult:
+    """Check one topic of each class. If the topics may depend on each other, check the file as a whole."""
+    from momlint.checking.large_tables.check import check_by_class
+    from momlint.checking.large_tables.rows import with_reason
+
+    try:
+        return check_by_class(file, options, services, analyse_and_adjust)
+    except Dependent as error:
+        reason = str(error)
+    result = analyse_and_adjust(open_input(file, options, services), options, services)
+    return with_reason(result, reason, is_on_spark=services.catalogue is not None)
+
+
+def analyse_and_adjust(opened: Opened, options: Options, services: FleetServices = ALONE) -> FileResult:
+    """Analyse and adjust a validated unit. The result's `wanted` lists recovery tables to fetch first."""
+    return _adjust(analyse_input(opened, options, services), opened, options, services)
+
+
+def _adjust(result: FileResult, opened: Opened, options: Options, services: FleetServices) -> FileResult:
+    result = locate_findings(result, opened, options, services)
+    deployment = deployment_passes(opened)
+    # The search for corrections skips the findings that have a cause. An unfinished merge outranks every other cause.
+    passes = find_root_causes, deployment.find_causes, lead_to_corrections, lead_to_conflict_markers
+    result = apply((*passes, offer_allowing_duplicates), result, opened, options, services)
+    # A finding is new only if no final location has it.
+    check = partial(analyse_and_adjust, options=options, services=services)
+    return with_understanding(deployment.add_concealed_findings(result, opened, check), opened)
+
+
+def report_on(opened: Opened, options: Options) -> Report:
+    """Analyse and adjust a validated unit, and decide the verdict for it alone."""
+    return merge([analyse_and_adjust(opened, options)], options)
+
+
+def has_root_causes(opened: Opened) -> bool:
+    """Return whether the input is a single topology without broker configuration."""
+    if opened.deployment is not None or opened.wanted or len(opened.topologies) != 1:
+        return False
+    loaded = opened.topologies[0]
+    if not loaded.has_only_text:
+        return False
+    # Each trial would read a file of recovery tables again.
+    return loaded.topology is not None and loaded.configuration is None and loaded.topology.recovery_file is None
+
+
+def needs_root_causes(result: FileResult, opened: Opened, options: Options) -> bool:
+    """Return whether the run looks for the root causes of an input, which has an error or a warning."""
+    if not (options.finds_root_causes and has_root_causes(opened)) or opened.source.file in options.edited_topologies:
+        return False
+    return any(finding.severity is not Severity.NOTE and not finding.is_hidden for finding in result.findings)
+
+
+def needs_corrections(result: FileResult, opened: Opened, options: Options) -> bool:
+    """Return whether the run looks for the edit that delivers a message, or that grants a missing right."""
+    if options.finds_root_causes and has_root_causes(opened) and not suppresses_undelivered(result):
+        return False
+    # A difference from the design already shows the edit for its consequences.
+    reported = (finding for finding in result.findings if not (finding.is_hidden or finding.mistake))
+    is_blocked = any(finding.code == "MOM803" or finding.reason == "user-lacks-right" for finding in reported)
+    return options.finds_corrections and is_blocked and all(loaded.has_only_text for loaded in opened.topologies)
+
+
+def find_root_causes(result: FileResult, opened: Opened, options: Options, services: FleetServices) -> FileResult:
+    """Find the entries of a topology file that cause its findings."""
+    if not needs_root_causes(result, opened, options):
+        return result
+    from momlint.checking.advice.causes import search
+
+    return search.find_root_causes(result, opened, options, services)
+
+
+def lead_to_corrections(result: FileResult, opened: Opened, options: Options, services: FleetServices) -> FileResult:
+    """Move each undelivered message to the smallest edit that delivers it."""
+    if not needs_corrections(result, opened, options):
+        return result
+    from momlint.checking.advice import corrections
+
+    return corrections.lead_to_corrections(result, opened, options, services)
+
+
+def lead_to_conflict_markers(
+    result: FileResult, opened: Opened, options: Options, services: FleetServices
+) -> FileResult:
+    """Name an unfinished merge as the cause of the findings that it explains."""
+    if not result.findings:
+        return result
+    from momlint.checking.advice import conflicts
+
+    return conflicts.lead_to_conflict_markers(result, opened, options, services)

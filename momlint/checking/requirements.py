@@ -1,0 +1,518 @@
+"""Decides which requirements each finding concerns, and reports those that need a broken link.
+
+A link that cannot connect stays in the topology, because its repair could close a loop. To find the requirements that
+need it, they are checked again while the link forwards nothing.
+
+Finds the lines of topology files that state what must hold. An edit there changes the promise, not the network.
+
+Reduces a bridged topology to the links that work. The others stay, but forward nothing.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from functools import cached_property
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from momlint.base.phrasing import fields_of, phrase, reason_of
+from momlint.checking.results import make_finding
+from momlint.checking.suppressions import FindingFilter
+from momlint.findings import Affected, CheckedRequirement, Finding, Related, RequirementId
+from momlint.findings.catalogue import rule_name, selector_of
+from momlint.findings.meaning import LinkEffect
+from momlint.findings.routes import RouteSet
+from momlint.findings.verdict import REQUIRED, Condition, Property
+from momlint.model.network.broker import stops_broker
+from momlint.model.network.faulty_links import BrokerPart, FaultyLinks, LinkPart, Part
+from momlint.model.network.lowering import Lowered
+from momlint.model.topology.load import section_place
+from momlint.model.topology.short_forms.broker_lists import KEY_OF_ROLE, broker_lists
+
+if TYPE_CHECKING:
+    from momlint.findings import Problem, Span
+    from momlint.model.network.network import Network
+    from momlint.model.opened import Opened
+    from momlint.model.topology.load import LoadedTopology
+    from momlint.model.topology.resolved import Link, Topology
+
+
+#: The search for the cause of each failed requirement repeats the check this often, and on at most this many links.
+MAX_RECHECKS: Final = 40
+MAX_RECHECKED_LINKS: Final = 50_000
+#: The number of requirements or causes that a finding locates.
+_MAX_RELATED: Final = 5
+
+_SECTIONS: Final = (
+    "topics",
+    "publications",
+    "subscriptions",
+    "queues",
+    "failures",
+    "colours",
+    "colors",
+    "scenarios",
+    "specs",
+)
+
+
+class _Cause(NamedTuple):
+    """A finding about some links. `position` is its index among the findings."""
+
+    position: int
+    finding: Finding
+    parts: frozenset[Part]
+
+
+def with_concerns(
+    findings: Sequence[Finding],
+    requirements: Sequence[CheckedRequirement],
+    loaded: LoadedTopology,
+    selection: FindingFilter,
+) -> list[Finding]:
+    """Return a topology's findings with `Finding.concerns`, and an error for each link that fails a requirement."""
+    if not requirements:
+        return [*findings]
+    by_topic = {requirement.topic: requirement for requirement in requirements}
+    has_subscriptions = bool(loaded.topology and loaded.topology.links and loaded.topology.subscriptions)
+    concerned = [_with_named(finding, by_topic, has_subscriptions=has_subscriptions) for finding in findings]
+    concerned = _with_refusals(_with_unnamed(concerned, requirements))
+    concerned = [_with_looping(finding, by_topic, loaded) for finding in concerned]
+    if loaded.topology is not None and any(map(_is_duplicate_of_reader, concerned)):
+        concerned = _with_duplicates_of_readers(concerned, requirements, loaded, selection)
+    about_links = [index for index, finding in enumerate(concerned) if finding.meaning.link is not None]
+    if not about_links or not any(entry.routes for entry in requirements):
+        return concerned
+    if loaded.content is not None:  # This analyser already treats a faulty link as closed.
+        for index in about_links:
+            concerned[index] = replace(concerned[index], concerns=frozenset())
+        return concerned
+    from momlint.model.network.faulty_links import LinkPart
+
+    if (links := working_links_of(loaded)) is None:
+        return concerned
+    search = _Search(loaded, links, requirements, selection)
+    causes = search.causes({index: concerned[index] for index in about_links})
+    for cause in causes:
+        concerned[cause.position] = replace(cause.finding, concerns=frozenset())
+    broken_parts = [part for cause in causes if _is_broken(cause) for part in cause.parts]
+    broken = {part.link for part in broken_parts if isinstance(part, LinkPart)}
+    for position, finding in enumerate(concerned):
+        if finding.concerns and finding.meaning.is_about_repeats:
+            crossed = {part.link for part in links.parts_of(finding) if isinstance(part, LinkPart)}
+            if not broken.isdisjoint(crossed):  # The second copy arrives only once that link is repaired.
+                concerned[position] = replace(finding, concerns=None)
+    for suspects, lost, fails in search.blame(causes):
+        for cause in suspects:
+            finding = concerned[cause.position]
+            concerned[cause.position] = replace(finding, concerns=_ids(lost).union(finding.concerns or ()))
+        if fails:
+            concerned.append(_failure([cause.finding for cause in suspects], lost, selection))
+    return concerned
+
+
+def _ids(requirements: Sequence[CheckedRequirement]) -> frozenset[RequirementId]:
+    return frozenset(requirement.id for requirement in requirements)
+
+
+def _with_named(finding: Finding, by_topic: Mapping[str, CheckedRequirement], *, has_subscriptions: bool) -> Finding:
+    """Return a finding with the requirements that it names.
+
+    A finding that puts requirements in doubt without naming any stays unchanged, and so concerns them all. The
+    exception is one that counts only routes to the listed ``subscriptions``.
+    """
+    meaning = finding.meaning
+    if REQUIRED.isdisjoint(meaning.refutes | meaning.doubts):
+        return finding
+    affected = [by_topic[topic] for topic in (finding.affected or Affected()).topics if topic in by_topic]
+    if meaning.refutes & REQUIRED:
+        # A subscription can have the same name as a requirement.
+        named = [requirement for requirement in affected if requirement.violated]
+        if (key := fields_of(finding.phrase).get("key", "")) in by_topic:
+            named.append(by_topic[key])
+        if key:
+            named += (requirement for requirement in by_topic.values() if requirement.stated_filter == key)
+        return replace(finding, concerns=_ids(named))
+    impact = finding.affected or Affected()
+    is_about_subscriptions = has_subscriptions and impact.pairs > 0 and not impact.topics
+    return replace(finding, concerns=_ids(affected)) if affected or is_about_subscriptions else finding
+
+
+def _with_looping(finding: Finding, by_topic: Mapping[str, CheckedRequirement], loaded: LoadedTopology) -> Finding:
+    """Relate a loop over a standby address to the entries whose messages enter it. Other such loops are errors."""
+    if finding.reason != "after-failover" or Property.LOOP_FREEDOM not in finding.meaning.refutes:
+        return finding
+    from momlint.model.topology.covering import covers
+
+    assert loaded.topology is not None
+    keys = {fault.topic for fault in finding.faults if not fault.subscriber}
+    if isinstance(example := finding.data.get("topic"), str):
+        syntax, ends = loaded.topology.syntax, finding.witness.walk if finding.witness else ()
+        for topic in loaded.topology.topics:
+            names = (loaded.topology.brokers[publisher].id for publisher in topic.publishers)
+            if any(name in ends for name in names) and covers(topic.filter, example, syntax):
+                keys.add(topic.name)
+    entries = [by_topic[key] for key in keys if key in by_topic and by_topic[key].routes]
+    return replace(finding, concerns=_ids(entries).union(finding.concerns or ())) if entries else finding
+
+
+def _is_duplicate_of_reader(finding: Finding) -> bool:
+    """Return whether a broker's settings make a second copy that the search of the links does not see."""
+    return Property.DUPLICATE_FREEDOM in finding.meaning.refutes and finding.witness is None
+
+
+def _with_duplicates_of_readers(
+    findings: Sequence[Finding],
+    requirements: Sequence[CheckedRequirement],
+    loaded: LoadedTopology,
+    selection: FindingFilter,
+) -> list[Finding]:
+    """Relate each such duplicate to the entries that list its queue, or that need its link."""
+    assert loaded.topology is not None
+    refusing = [topic for topic in loaded.topology.topics if not topic.allows_duplicates]
+    by_topic = {requirement.topic: requirement for requirement in requirements}
+    links = working_links_of(loaded)
+    search = None if links is None else _Search(loaded, links, requirements, selection)
+
+    def with_entries(finding: Finding) -> Finding:
+        queue = fields_of(finding.phrase).get("other")
+        keys = {topic.name for topic in refusing if any(own.name == queue for own in topic.queues)}
+        if search is not None:
+            keys.update(key for _, _, key in search.needing(finding))
+        entries = [by_topic[topic.name] for topic in refusing if topic.name in keys and topic.name in by_topic]
+        return replace(finding, concerns=_ids(entries) or None)
+
+    return [with_entries(finding) if _is_duplicate_of_reader(finding) else finding for finding in findings]
+
+
+def _with_unnamed(findings: list[Finding], requirements: Sequence[CheckedRequirement]) -> list[Finding]:
+    """Add to `Finding.faults` the entries that violate a finding's rule, unless another finding of it names them.
+
+    A check reports each cause once, so such an entry may have no finding of its own. A baseline must not hide it.
+    """
+    violating: dict[str, dict[str, None]] = defaultdict(dict)
+    for requirement in requirements:
+        for code in requirement.violated:
+            violating[code][requirement.topic] = None
+    if not violating:
+        return findings
+    unnamed = {code: dict(topics) for code, topics in violating.items()}
+    for finding in findings:
+        if unnamed.get(finding.code):
+            for topic in (*(finding.affected or Affected()).topics, str(finding.data.get("topic"))):
+                unnamed[finding.code].pop(topic, None)
+    shared = {code: tuple(map(RouteSet, topics)) for code, topics in unnamed.items()}
+    extended = []
+    for finding in findings:
+        further = shared.get(finding.code, ())
+        topic = str(finding.data.get("topic"))
+        if finding.affected is None and topic in violating.get(finding.code, ()):
+            further = (RouteSet(topic), *further)
+        extended.append(replace(finding, faults=(*finding.faults, *further)) if further else finding)
+    return extended
+
+
+def _with_refusals(findings: list[Finding]) -> list[Finding]:
+    """Add the missing permissions as related locations to each undelivered requirement.
+
+    The topology omits the routes that they refuse, so the finding alone does not show them.
+    """
+    refusals = [
+        finding for finding in findings if Property.LINKS in finding.meaning.doubts and not finding.meaning.link
+    ]
+    if not refusals:
+        return findings
+    for index, finding in enumerate(findings):
+        if finding.concerns and Property.DELIVERY in finding.meaning.refutes:
+            ends = finding.data.get("source"), finding.data.get("broker")
+            nearest = sorted(refusals, key=lambda refusal: refusal.data.get("broker") not in ends)[:_MAX_RELATED]
+            related = (Related(refusal.file, refusal.span, refusal.message) for refusal in nearest)
+            findings[index] = replace(finding, related=(*finding.related, *related))
+    return findings
+
+
+class _Search:
+    """Finds the requirements that fail without the faulty links, and the finding to blame for each."""
+
+    def __init__(
+        self,
+        loaded: LoadedTopology,
+        links: WorkingLinks,
+        requirements: Sequence[CheckedRequirement],
+        selection: FindingFilter,
+    ) -> None:
+        assert loaded.topology is not None
+        self._loaded, self._links, self._selection = loaded, links, selection
+        self._requirements = {requirement.id: requirement for requirement in requirements}
+        self._rechecks_left = min(MAX_RECHECKS, MAX_RECHECKED_LINKS // (len(loaded.topology.links) + 1))
+
+    def causes(self, findings: Mapping[int, Finding]) -> list[_Cause]:
+        """Return the findings whose links are known.
+
+        Broken links come first, then the reported findings, and then those that a message meets earlier.
+        """
+        causes = []
+        for index, finding in findings.items():
+            if parts := self._links.parts_of(finding):
+                causes.append(_Cause(index, finding, parts))
+        return sorted(causes, key=self._rank) if len(causes) > 1 else causes
+
+    def needing(self, finding: Finding) -> set[RequirementId]:
+        """Return the requirements that fail without the links of a finding."""
+        causes = self.causes({0: finding})
+        return self._recheck(causes)[0] if causes else set()
+
+    def _rank(self, cause: _Cause) -> tuple[bool, bool, int, int]:
+        condition = [*Condition].index(self._links.condition_of(cause.finding))
+        is_hidden = self._selection.hides(cause.finding)
+        return not _is_broken(cause), is_hidden, self._links.distance(cause.parts), condition
+
+    def blame(self, causes: Sequence[_Cause]) -> Iterator[tuple[Sequence[_Cause], list[CheckedRequirement], bool]]:
+        """Yield some causes, the requirements that need their links, and whether those requirements certainly fail.
+
+        `causes` starts with the links that are certainly broken. The others are only in doubt, and so are the
+        requirements that need them.
+        """
+        broken = sum(map(_is_broken, causes))
+        failed, unsure = self._recheck(causes[:broken]) if broken else (set(), set())
+        for suspects, lost in self._bisect(causes, 0, broken, failed):
+            yield suspects, lost, True
+        if broken < len(causes):
+            lost_too, unsure = self._recheck(causes)
+            for suspects, lost in self._bisect(causes, broken, len(causes), lost_too - failed):
+                yield suspects, lost, False
+            failed |= lost_too
+        if causes and (chained := self._links.chained):
+            unsure = unsure.union(*self._recheck(causes, chained)) - failed
+        if unsure:
+            yield causes, self._in_order(unsure), False
+
+    def _bisect(
+        self, causes: Sequence[_Cause], start: int, end: int, lost: set[RequirementId]
+    ) -> Iterator[tuple[Sequence[_Cause], list[CheckedRequirement]]]:
+        """Yield the first cause with which each of the `lost` requirements fails, or a range if the limit is reached.
+
+        The requirements fail with the first `end` causes, and not with the first `start`.
+        """
+        if not lost:
+            return
+        if end - start == 1 or self._rechecks_left <= 0:
+            yield causes[start:end], self._in_order(lost)
+            return
+        self._rechecks_left -= 1
+        middle = (start + end) // 2
+        early, _ = self._recheck(causes[:middle])
+        yield from self._bisect(causes, start, middle, lost & early)
+        yield from self._bisect(causes, middle, end, lost - early)
+
+    def _in_order(self, ids: set[RequirementId]) -> list[CheckedRequirement]:
+        return [self._requirements[id_] for id_ in sorted(ids)]
+
+    def _recheck(
+        self, causes: Sequence[_Cause], more: frozenset[Part] = frozenset()
+    ) -> tuple[set[RequirementId], set[RequirementId]]:
+        """Return the requirements that fail only without some links, and those that are then undecided."""
+        from momlint.rules.bridged.analyser import check_only_requirements
+
+        parts = more.union(*(cause.parts for cause in causes))
+        loaded = replace(self._loaded, topology=self._links.without(parts))
+        at_faulty_brokers = self._links.topics_at(parts)
+        at_faulty_members = self._links.topics_at(parts, partly=True)
+        failed, unsure = set(), set()
+        request = self._selection.options.request()
+        # Only the solver decides many tolerated failures.
+        if loaded.topology is None or loaded.topology.tolerate is None:
+            request = replace(request, engine="graph")
+        for after in check_only_requirements(loaded, request):
+            before = self._requirements[after.id]
+            if before.violated:
+                continue
+            is_less_decided = (after.undecided, after.unchecked) != (before.undecided, before.unchecked)
+            # A route becomes exempt if it survived a failure only through a faulty standby address.
+            if after.violated or after.exempt > before.exempt or after.topic in at_faulty_brokers:
+                failed.add(after.id)
+            elif after.topic in at_faulty_members or is_less_decided:
+                unsure.add(after.id)
+        return failed, unsure
+
+
+def _is_broken(cause: _Cause) -> bool:
+    return cause.finding.meaning.link is LinkEffect.BROKEN
+
+
+def _failure(causes: Sequence[Finding], lost: Sequence[CheckedRequirement], selection: FindingFilter) -> Finding:
+    """Return the error for requirements that need a broken link. It is located at its cause, if that is known."""
+    first, cause = lost[0], causes[0]
+    if len(causes) == 1:
+        file, span, label = cause.file, cause.span, "the required messages stop here"
+        message = phrase("required-link-broken", key=first.topic, why=cause.phrase)
+        related = [Related(entry.file, entry.span, "required here") for entry in lost[:_MAX_RELATED]]
+        help_ = cause.help
+    else:
+        file, span, label = first.file, first.span, "required here"
+        message = phrase("required-links-broken", key=first.topic)
+        related = [Related(other.file, other.span, other.message) for other in causes[:_MAX_RELATED]]
+        help_ = f"correct the links that {cause.code} reports"
+    finding = make_finding("MOM803", file, span, message, help_, related=related)
+    return replace(
+        finding,
+        label=label,
+        affected=Affected(tuple(entry.topic for entry in lost)),
+        concerns=_ids(lost),
+        causes=tuple((other.code, other.file, other.span) for other in causes),
+        is_hidden=not selection.options.selects_in(file, selector_of(finding)),
+    )
+
+
+def required_lines(opened: Opened) -> set[tuple[str, int]]:
+    """Return the file and the number of each such line."""
+    lines: set[tuple[str, int]] = set()
+    for loaded in opened.topologies:
+        places = [listed.place for key in KEY_OF_ROLE.values() for listed in broker_lists(loaded.checked, key).values()]
+        for number, (source, document) in enumerate(loaded.documents):
+            if source.file in loaded.kinds:
+                continue
+            places += [section_place(number, section) for section in _SECTIONS if document.find((section,))]
+        for file, (start, end), _ in map(loaded.locate, places):
+            lines.update((file, line) for line in range(start.line, end.line + (end.column > 1)))
+    return lines
+
+
+class WorkingLinks:
+    """Relates the faults in broker configuration to the links of its topology.
+
+    If the network comes from a design, `faults` are its `momlint.model.topology.configuration.DesignedNetwork.faults`.
+    """
+
+    def __init__(
+        self, topology: Topology, network: Network, faults: Mapping[tuple[str, Span], Sequence[Problem]] | None = None
+    ) -> None:
+        self._faults = faults
+        self._topology = topology
+        self._faulty = FaultyLinks(network)
+        self._numbers = {broker.id: number for number, broker in enumerate(topology.brokers)}
+
+    def parts_of(self, fault: Finding | Problem) -> frozenset[Part]:
+        """Return the brokers, links and addresses that a fault is about."""
+        if self._faults is None:
+            return self._faulty.parts_of(fault)
+        problems = self._faults.get((fault.file or "", fault.span), ())
+        return frozenset(part for problem in problems for part in self._faulty.parts_of(problem))
+
+    def condition_of(self, finding: Finding) -> Condition:
+        """Return the condition that a finding about links is about."""
+        return self._faulty.conditions.get((finding.file, finding.span), finding.meaning.condition)
+
+    def topics_at(self, parts: Iterable[Part], *, partly: bool = False) -> set[str]:
+        """Return the entries of ``topics`` that require a delivery from or to a faulty broker among `parts`.
+
+        With `partly`, a cluster counts as faulty if one of its members is.
+        """
+        nodes = self._faulty.nodes_of(parts, partly=partly)
+        stopped = {self._numbers[node] for node in nodes if node in self._numbers}
+        if not stopped:
+            return set()
+        keys = set()
+        for topic in self._topology.topics:
+            ends = (*topic.publishers, *topic.subscribers, *(queue.broker for queue in topic.queues))
+            if topic.routes and not stopped.isdisjoint(ends):
+                keys.add(topic.name)
+        return keys
+
+    def distance(self, parts: Collection[Part]) -> int:
+        """Return the fewest hops that a required message completes before it needs one of the faulty `parts`."""
+        unreached = len(self._numbers)
+
+        def hops_to(node: str) -> int:
+            return self._distances.get(self._numbers.get(node, -1), unreached)
+
+        # The hop into a broker already needs it.
+        distances = [max(hops_to(node) - 1, 0) for node in self._faulty.nodes_of(parts)]
+        distances += (hops_to(self._faulty.links[part.link].tail) for part in parts if isinstance(part, LinkPart))
+        return min(distances, default=unreached)
+
+    @cached_property
+    def _distances(self) -> dict[int, int]:
+        heads: dict[int, list[int]] = defaultdict(list)
+        for link in self._topology.links:
+            heads[link.tail].append(link.head)
+        distances = {broker: 0 for topic in self._topology.topics for broker in topic.publishers}
+        queue = [*distances]
+        for broker in queue:
+            for head in heads[broker]:
+                if head not in distances:
+                    distances[head] = distances[broker] + 1
+                    queue.append(head)
+        return distances
+
+    @property
+    def chained(self) -> frozenset[Part]:
+        """Return the links that stand for a chain of connections. Any faulty connection may be in that chain."""
+        return frozenset(map(LinkPart, self._faulty.chained))
+
+    def without(self, parts: Iterable[Part]) -> Topology:
+        """Return the topology in which some links and addresses do not work."""
+        remaining = self._faulty.remaining({*parts})
+        links = [
+            self._reduced(link, *remaining[link.id]) if link.id in remaining else link for link in self._topology.links
+        ]
+        return replace(self._topology, links=tuple(links))
+
+    def _reduced(self, link: Link, remote: str, reachable: Sequence[str]) -> Link:
+        """Return a link that reaches only some of the nodes at its `remote` end. Without any, it forwards nothing."""
+        if not reachable:
+            return replace(link, filters=(), choice=None)  # It no longer competes for messages.
+        # The link reaches a server of each pool, and all the links of its leaf cluster must agree on which one.
+        pool_of = {name: pool for pool in link.wiring.pools for name in pool}
+        names = dict.fromkeys(server for name in reachable for server in pool_of.get(name, (name,)))
+        first, *standbys = (self._numbers[name] for name in names)
+        alternatives = ((first, tuple(standbys)),) if standbys else ()
+        if link.head == self._numbers[pool_of.get(remote, (remote,))[0]]:
+            return replace(link, head=first, alternatives=alternatives)
+        return replace(link, tail=first, alternatives=alternatives)
+
+
+def configured_network(loaded: LoadedTopology) -> Network | None:
+    """Return the broker configuration of a topology, if it has any and its links have topic filters."""
+    configuration = loaded.configuration
+    if not isinstance(configuration, Lowered) or configuration.routed or loaded.content is not None:
+        return None
+    return configuration.network
+
+
+def working_links_of(loaded: LoadedTopology) -> WorkingLinks | None:
+    """Return the relation for a topology that has broker configuration, or links with a ``kind``."""
+    if loaded.topology is None:
+        return None
+    if loaded.designed is not None:
+        return WorkingLinks(loaded.topology, *loaded.designed)
+    network = configured_network(loaded)
+    return None if network is None else WorkingLinks(loaded.topology, network)
+
+
+def without_broken_links(loaded: LoadedTopology) -> tuple[Topology, list[Problem]]:
+    """Return a topology in which the broken links forward nothing, and the faults that break them."""
+    assert loaded.topology is not None
+    if (network := configured_network(loaded)) is None:
+        return loaded.topology, []
+    faults = [problem for problem in loaded.problems if _breaks_link(problem)]
+    refusals = {
+        BrokerPart(broker.id): problem
+        for broker in network.brokers.values()
+        for problem in reversed(broker.problems)
+        if stops_broker(problem) and not problem.doubts
+    }
+    if not faults and not refusals:
+        return loaded.topology, []
+    links = WorkingLinks(loaded.topology, network)
+    located = [fault for fault in faults if links.parts_of(fault)]
+    parts = [part for fault in located for part in links.parts_of(fault)]
+    for refusal in refusals.values():
+        if refusal not in located:
+            located.append(refusal)
+    return links.without([*parts, *refusals]), located
+
+
+def _breaks_link(problem: Problem) -> bool:
+    return rule_name(problem.code).load().meaning(reason_of(problem.message)).link is LinkEffect.BROKEN

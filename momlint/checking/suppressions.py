@@ -1,0 +1,597 @@
+"""Separate the findings that a baseline lists from the new ones.
+
+A *key* is a finding's file, its rule code, and its data as JSON text or as a digest. A finding first takes the entry
+with its own key. The entries that remain may come from an earlier release, which named brokers differently, kept the
+credentials in addresses, saw one broker for all replicas and chose other examples.
+
+An entry with ``faults`` hides a finding only if it lists all its topics and routes. It also hides one that has only
+some of them, and so has another key.
+
+Drops findings that another finding about the same subject supersedes.
+
+A rule's ``yields_to`` lists the rules that supersede it, and `Draft.about` lists a finding's subjects. Only a reported
+finding supersedes others, so suppressing it reveals the next one.
+
+Finds the entries with ``for_each`` whose suppression comments cover a finding.
+
+    "{host}":  # momlint: ignore[MOM504]
+      for_each: nodes.csv
+
+The comment may stand at the entry's first line or at its ``for_each``. It covers each row, and each key of the entry.
+
+Applies suppression comments, a topology's ``ignore`` entries and the configured severities to findings.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+from collections import defaultdict
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence, Set
+from dataclasses import dataclass, replace
+from functools import cached_property, partial
+from typing import TYPE_CHECKING
+
+from momlint.base.errors import InternalError, ReplayError
+from momlint.base.faults import FaultTrait, fault_of
+from momlint.base.phrasing import phrase
+from momlint.base.rule_files import codes_in
+from momlint.checking.options import Options, covers
+from momlint.checking.results import FileResult, FormerNames, Suppressions, add_problem, make_finding
+from momlint.findings import OWN_FAULT, Draft, Finding, Problem, Report, Severity, Span, Subject
+from momlint.findings.baseline import NEVER, Baseline, Key, is_digest
+from momlint.findings.catalogue import built_in_names, selector_named, selector_of
+from momlint.findings.masking import mask_finding, unmasked
+from momlint.findings.masking.reports import as_printed
+from momlint.findings.stored_addresses import credentials_in
+from momlint.findings.wording import quotable, replaced_code
+from momlint.source import Source
+
+if TYPE_CHECKING:
+    from momlint.findings import Place
+    from momlint.model.topology.load import LoadedTopology
+
+
+#: Maps a rule code to the codes that supersede it, each with the kinds of subject to which that applies.
+Yields = Callable[[str], Mapping[str, frozenset[str]]]
+
+#: The rules about a change. Only a suppression that the base lacks applies to them.
+CHANGE_RULES = codes_in("changes")
+
+
+def apply_baseline(
+    report: Report,
+    findings: Sequence[Finding],
+    baseline: Baseline,
+    names: Mapping[str, FormerNames],
+    unsearched: Set[str],
+) -> None:
+    """Add sorted `findings` to the report as known or new.
+
+    `names` holds the former broker names of each file. No entry for one of the `unsearched` files counts as outdated.
+    """
+    matcher = _Matcher(report, baseline, names)
+    new = list(findings)
+    for keys in (matcher.own_keys, matcher.former_keys, matcher.keys_with_other_examples):
+        new = [finding for finding in new if not matcher.take(finding, keys)]
+    new = [finding for finding in new if not matcher.take_with_more_faults(finding)]
+    report.findings += map(matcher.with_new_fault, matcher.without_replicas(new))
+    checked = baseline.named(report.sources.keys() - unsearched)
+    report.outdated = sum(count for (file, _, _), count in matcher.left.items() if file in checked)
+
+
+class _Matcher:
+    """Hands out the entries of a baseline. `left` counts those that no finding has taken."""
+
+    def __init__(self, report: Report, baseline: Baseline, names: Mapping[str, FormerNames]) -> None:
+        self.report, self.baseline, self.names = report, baseline, names
+        self.left = dict(baseline.known)
+        #: The entries that a finding with the same key has taken.
+        self._taken: set[Key] = set()
+        self._entries: dict[tuple[str, str], list[Key]] = defaultdict(list)
+        for key in self.left:
+            self._entries[key[:2]].append(key)
+        self._credentials: dict[str, list[tuple[str, str]]] = {}
+
+    def take(self, finding: Finding, keys: Callable[[Finding], Iterable[Key]]) -> bool:
+        """Record a finding as known if an entry is left for one of its keys. Return whether there was one."""
+        if finding.code in NEVER:
+            return False
+        for key in keys(finding):
+            if self.left.get(key) and self._has_faults(key, finding):
+                self.left[key] -= 1
+                self._taken.add(key)
+                self.report.known.append(finding)
+                return True
+        return False
+
+    def _has_faults(self, key: Key, finding: Finding) -> bool:
+        if self.baseline.new_fault(key, finding) is None:
+            return True
+        names = self.names.get(finding.file)
+        return names is not None and self.baseline.has_renamed_faults(key, finding, names.renamed, names.replicas)
+
+    def take_with_more_faults(self, finding: Finding) -> bool:
+        """Like `take`, for an entry with all the faults of a finding. The parts of a former finding share its entry."""
+        if finding.code in NEVER or not self.baseline.faults:
+            return False
+        key = self.baseline.key_with_more_faults(finding.file, finding)
+        if key is None or key == self.baseline.key(finding.file, finding):
+            return False
+        if key in self._taken and self.baseline.former_leak(key, finding) is not None:
+            return False  # Another filter of the link still leaks the recorded topic.
+        self.left[key] = max(self.left[key] - 1, 0)
+        self.report.known.append(finding)
+        return True
+
+    def with_new_fault(self, finding: Finding) -> Finding:
+        """Say why a finding is reported although it has an entry. That entry is not outdated."""
+        if not self.baseline.faults:
+            return finding
+        for key in self.own_keys(finding):
+            if (fault := self.baseline.new_fault(key, finding)) is not None:
+                self.left[key] = max(self.left[key] - 1, 0)
+                advice = f"the baseline has this finding, but not for {fault}"
+                return replace(finding, help=f"{advice}; {finding.help}" if finding.help else advice)
+        return finding
+
+    def own_keys(self, finding: Finding) -> Iterator[Key]:
+        yield from self.baseline.keys(finding.file, finding)
+        yield from self.baseline.keys(finding.file, mask_finding(finding, self.report.sources))
+        yield from self.baseline.keys(finding.file, as_printed(finding, self.report.sources))
+
+    def former_keys(self, finding: Finding) -> Iterator[Key]:
+        """Yield the keys that match with the former names of the brokers and with the credentials of addresses."""
+        renamed, replicas = self.names.get(finding.file, FormerNames({}, {}))
+        former_names = {new: old for old, new in reversed([*renamed.items()])}
+        for current in self.baseline.keys(finding.file, finding, partial(_rename, replicas)):
+            unused = self._unused(current)
+            yield from (key for key in unused if renamed and _same(_rename(renamed, key[2]), current[2]))
+            if not any(map(is_digest, unused)):
+                continue
+            # A digest cannot be renamed, so compute the digests that the finding had.
+            addresses = [pair for file in _files(finding) for pair in self._addresses(file)]
+            for written in ({}, dict(reversed(addresses)), *({plain: full} for plain, full in addresses)):
+                for steps in ((written,), (replicas, former_names, written)):
+                    yield from self.baseline.keys(finding.file, finding, partial(_rename_in_turn, steps))
+
+    def keys_with_other_examples(self, finding: Finding) -> Iterator[Key]:
+        """Yield the keys that differ only in the examples that the analysis chose."""
+        if finding.examples and not self.baseline.exact_examples:
+            own_key = self.baseline.key(finding.file, finding)
+            renamed = self.names.get(finding.file, FormerNames({}, {})).renamed
+            yield from (
+                key for key in self._unused(own_key) if _same(_rename(renamed, key[2]), own_key[2], finding.examples)
+            )
+
+    def without_replicas(self, findings: Sequence[Finding]) -> Iterator[Finding]:
+        """Yield the findings that do not merely repeat a known one for another replica of the same broker."""
+        known = set(map(self._for_any_replica, self.report.known)) - {None}
+        for finding in findings:
+            if known and self._for_any_replica(finding) in known:
+                self.report.known.append(finding)
+            else:
+                yield finding
+
+    def _for_any_replica(self, finding: Finding) -> object:
+        names = self.names.get(finding.file)
+        if names is None or not names.replicas:
+            return None
+        return finding.stable_location, next(
+            self.baseline.keys(finding.file, finding, partial(_rename, names.replicas))
+        )
+
+    def _unused(self, like: Key) -> list[Key]:
+        """Return the entries that are left for the file and code of a key."""
+        entries = self._entries[like[:2]] = [*filter(self.left.get, self._entries[like[:2]])]
+        return entries
+
+    def _addresses(self, file: str) -> list[tuple[str, str]]:
+        if file not in self._credentials:
+            self._credentials[file] = credentials_in(unmasked(self.report.sources.get(file, ())))
+        return self._credentials[file]
+
+
+def _files(finding: Finding) -> Iterable[str]:
+    return dict.fromkeys([finding.stable_location[0], finding.file, *(other.file for other in finding.related)])
+
+
+def _rename_in_turn(steps: Iterable[Mapping[str, str]], about: str) -> str:
+    for names in steps:
+        about = _rename(names, about)
+    return about
+
+
+def _rename(names: Mapping[str, str], about: str) -> str:
+    """Replace broker names in JSON text, where they start a value or a quoted name, or end a link id."""
+    if not names:
+        return about
+    escaped = {
+        json.dumps(old, ensure_ascii=False)[1:-1]: json.dumps(new, ensure_ascii=False)[1:-1]
+        for old, new in names.items()
+    }
+    choices = "|".join(map(re.escape, sorted(escaped, key=len, reverse=True)))
+    return re.sub(rf'(?:(?<=["`])|(?<=\.to\.))(?:{choices})(?=[`./]|"(?!:))', lambda match: escaped[match[0]], about)
+
+
+def _same(stored: str, current: str, ignored: Sequence[str] = ()) -> bool:
+    """Return whether two keys match, apart from the order of the names in their JSON and the `ignored` values."""
+
+    def unordered(data: dict[str, object]) -> dict[str, object]:
+        lists = {name: sorted(map(str, value)) for name, value in data.items() if isinstance(value, list)}
+        return data | lists | dict.fromkeys(data.keys() & ignored)
+
+    return bool(json.loads(stored, object_hook=unordered) == json.loads(current, object_hook=unordered))
+
+
+@dataclass(frozen=True, slots=True)
+class CandidateFinding:
+    """A draft finding of a selected rule. `is_reported` is False if the finding is suppressed at its location."""
+
+    draft: Draft
+    is_reported: bool
+
+
+def settle(
+    candidates: Iterable[CandidateFinding], yields: Yields, failed: Callable[[str, ReplayError], None]
+) -> list[Draft]:
+    """Return the findings that no other finding supersedes, in order of precedence.
+
+    If two rules supersede each other, the lower `Draft.rank` wins, and then the lower code. A draft is dropped if all
+    its subjects are already reported. A draft with `Draft.without` is reduced to its remaining subjects instead. If
+    that raises `ReplayError`, the draft is dropped and `failed` is called with its code.
+
+    Raises `InternalError` if the rules' precedence has a cycle.
+    """
+    ordered = list(candidates)
+    level = _levels({candidate.draft.code for candidate in ordered}, yields)
+    ordered.sort(key=lambda candidate: (level[candidate.draft.code], candidate.draft.rank, candidate.draft.code))
+    reported: dict[str, set[Subject]] = {}
+    kept: list[Draft] = []
+    for candidate in ordered:
+        superseding = [
+            (kinds, reported[code]) for code, kinds in yields(candidate.draft.code).items() if code in reported
+        ]
+        try:
+            draft = (
+                _remainder(candidate.draft, partial(_is_superseded, superseding)) if superseding else candidate.draft
+            )
+        except ReplayError as error:
+            failed(candidate.draft.code, error)
+            continue
+        if draft is None:
+            continue
+        kept.append(draft)
+        if candidate.is_reported:
+            reported.setdefault(draft.code, set()).update(*draft.about)
+    return kept
+
+
+def without_superseded(findings: Sequence[Finding], yields: Yields, hides: Callable[[Finding], bool]) -> list[Finding]:
+    """Drop each finding of a product reader that a reported finding at the same ``setting`` supersedes.
+
+    `settle` does not see these findings, because they have no drafts.
+    """
+    reported = {(finding.code, finding.file, finding.span) for finding in findings if not hides(finding)}
+
+    def is_superseded(finding: Finding) -> bool:
+        codes = (code for code, kinds in yields(finding.code).items() if "setting" in kinds)
+        return any((code, finding.file, finding.span) in reported for code in codes)
+
+    return [finding for finding in findings if not is_superseded(finding)]
+
+
+def _is_superseded(superseding: Iterable[tuple[frozenset[str], set[Subject]]], subject: Subject) -> bool:
+    """Return whether a rule with higher precedence has already reported the same route, hop or other subject."""
+    return any(subject[0] in kinds and subject in subjects for kinds, subjects in superseding)
+
+
+def _remainder(draft: Draft, is_superseded: Callable[[Subject], bool]) -> Draft | None:
+    if draft.without is not None:
+        return draft.without(is_superseded)
+    if draft.about and all(any(map(is_superseded, names)) for names in draft.about):
+        return None
+    return draft
+
+
+def _levels(codes: set[str], yields: Yields) -> dict[str, int]:
+    """Map each code to the length of its longest chain of superseding rules. Mutual pairs share a level."""
+    yielding_to = {code: codes.intersection(yields(code)) for code in codes}
+    peers = {code: {other for other in yielding_to[code] if code in yielding_to[other]} for code in codes}
+    known: dict[str, int] = {}
+
+    def level(code: str, path: tuple[str, ...]) -> int:
+        if code in path:
+            raise InternalError(f"rule precedence has a cycle: {', '.join((*path, code))}")
+        if code not in known:
+            first = yielding_to[code].union(*(yielding_to[peer] for peer in peers[code])) - peers[code] - {code}
+            known[code] = 1 + max((level(other, (*path, code)) for other in first), default=-1)
+        return known[code]
+
+    return {code: level(code, ()) for code in codes}
+
+
+def identity_of(finding: Finding) -> Hashable:
+    """Identify a finding, whichever severity the settings give it."""
+    return finding.code, finding.file, finding.span, finding.message
+
+
+class RowEntries:
+    """The entries of one topology that have both rows and a comment."""
+
+    def __init__(self, loaded: LoadedTopology, suppressions: Suppressions) -> None:
+        self._loaded = loaded
+        self._suppressions = suppressions
+
+    def covering(self, place: Place) -> tuple[tuple[str, Span], ...]:
+        """Return the commented lines of the entry that has made a place."""
+        if not self._commented:
+            return ()
+        if place.setting is not None:
+            return self.covering_row(*place.setting)
+        written = self._loaded.origins.written(place)
+        return self._commented.get((written.document, written.path[:2]), ())
+
+    def covering_row(self, file: str, span: Span) -> tuple[tuple[str, Span], ...]:
+        """Return the commented lines of all entries that use a row, or that are written around a location."""
+        return tuple(self._by_line.get((file, span.start.line), ())) if self._commented else ()
+
+    @cached_property
+    def _commented(self) -> dict[tuple[int, tuple[str | int, ...]], tuple[tuple[str, Span], ...]]:
+        """Map the document and path of each entry to those of its two lines that have a comment."""
+        targets = {(file, comment[0]) for file, comments in self._suppressions.items() for comment in comments}
+        commented = {}
+        for number, checked in enumerate(self._loaded.checked if targets else ()):
+            for path, rows in checked.rows.items():
+                if not rows:
+                    continue
+                entry = rows[0].entry.place
+                lines = [self._loaded.locate_entry(place.key)[:2] for place in (entry, entry.below("for_each"))]
+                if own := tuple((file, span) for file, span in lines if (file, span.start.line) in targets):
+                    commented[number, path] = own
+        return commented
+
+    @cached_property
+    def _by_line(self) -> dict[tuple[str, int], list[tuple[str, Span]]]:
+        by_line: dict[tuple[str, int], list[tuple[str, Span]]] = defaultdict(list)
+        for (number, path), comments in self._commented.items():
+            rows = self._loaded.checked[number].rows[path]
+            table = rows[0].entry.table
+            locations = {self._loaded.locate_entry(rows[0].entry.place.entry)[:2]}
+            for row in rows:
+                locations.update(table.locate(member.number) for member in row.members or (row,))
+            for file, span in locations:
+                for line in range(span.start.line, span.end.line + 1):
+                    by_line[file, line] += comments
+        return by_line
+
+
+class FindingFilter:
+    """Decides whether a suppression comment or the baseline hides a finding."""
+
+    def __init__(self, options: Options, suppressions: Suppressions) -> None:
+        """Index the suppression comments by file and line."""
+        self.options = options
+        self.suppressions = suppressions
+        self._by_line: dict[tuple[str, int], list[tuple[Span, tuple[str, ...]]]] = {}
+        for file, comments in suppressions.items():
+            for target, codes, span in comments:
+                self._by_line.setdefault((file, target), []).append((span, codes))
+
+    def silenced_by(self, file: str, span: Span, selector: str) -> list[tuple[str, Span, str]]:
+        """Return the file, span and prefix of each comment that suppresses `selector` at `span`.
+
+        MOM901 and MOM902 cannot be suppressed. `momlint.comparison.versions` applies the comments about a change.
+        """
+        if selector in {"MOM901", OWN_FAULT} or selector in CHANGE_RULES:
+            return []
+        return [
+            (file, place, prefix)
+            for place, codes in self._by_line.get((file, span.start.line), ())
+            for prefix in codes
+            if covers(prefix, selector)
+        ]
+
+    def hides(self, finding: Finding) -> bool:
+        """Return whether a finding is disabled, suppressed or listed in the baseline."""
+        if finding.is_hidden or self.is_silenced(finding.file, finding.span, finding):
+            return True
+        return any(self.silenced_by(*location, selector_of(finding)) for location in finding.entry_comments)
+
+    def is_silenced(self, file: str, span: Span, draft: Draft | Finding) -> bool:
+        """Return whether a comment suppresses the finding or the baseline lists it."""
+        return bool(self.silenced_by(file, span, selector_of(draft))) or self.options.baseline.knows(file, draft)
+
+
+def collect_suppressions(result: FileResult, source: Source, options: Options) -> None:
+    """Add a file's suppression comments to the result, with names converted to selectors."""
+    if source.suppressions:
+        # A product reader and a packaging format may both find comments in one file.
+        comments = {(entry[0], entry[2]): entry for entry in result.suppressions.get(source.file, ())}
+        for comment in source.suppressions:
+            lines = [*range(comment.target, comment.target + comment.continuation + 1)]
+            if comment.line == 1:
+                lines.append(1)  # A finding about a whole file is at its first line.
+            hidden = tuple(map(options.selector_named, comment.codes))
+            for line in lines:
+                comments.setdefault((line, comment.span), (line, hidden, comment.span))
+        result.suppressions[source.file] = list(comments.values())
+
+
+def apply_suppressions(findings: set[Finding], selection: FindingFilter, unsearched: Set[str]) -> list[Finding]:
+    """Remove suppressed findings, and report unused suppression comments outside the `unsearched` files."""
+    options = selection.options
+    used: set[tuple[str, Span, str]] = set()
+    kept: list[Finding] = []
+    for finding in findings:
+        if is_kept(finding, selection):
+            kept.append(finding)
+        else:
+            used.update(comments_on(finding, selection))
+    for file, file_comments in selection.suppressions.items():
+        if file in unsearched:
+            continue
+        for codes, span in dict.fromkeys(entry[1:] for entry in file_comments):
+            unused_codes = [code for code in codes if (file, span, code) not in used and _could_match(code, options)]
+            if (unused_codes or not codes) and options.selects_in(file, "MOM109"):
+                unused = _unused_comment(unused_codes, span, options)
+                kept.append(make_finding("MOM109", file, span, unused.message, unused.help, about=unused))
+    return kept
+
+
+def is_kept(finding: Finding, selection: FindingFilter) -> bool:
+    """Return whether neither a comment nor the settings remove a finding, under its present or its former code."""
+    return not comments_on(finding, selection) and not _is_ignored_by_settings(finding, selection.options)
+
+
+def comments_on(finding: Finding, selection: FindingFilter) -> list[tuple[str, Span, str]]:
+    """Return the file, span and prefix of each comment that suppresses a finding."""
+    return [
+        comment
+        for location in ((finding.file, finding.span), finding.stable_location, *finding.entry_comments)
+        for selector in selectors_of(finding)
+        for comment in selection.silenced_by(*location, selector)
+    ]
+
+
+def selectors_of(finding: Finding) -> list[str]:
+    """Return the selector of a finding, and then the code that it had in an earlier release, if that differs."""
+    former = replaced_code(finding.phrase)
+    return [selector_of(finding), former] if former else [selector_of(finding)]
+
+
+def _is_ignored_by_settings(finding: Finding, options: Options) -> bool:
+    """Return whether the settings ignore a finding under its former code, or in the file that embeds its text.
+
+    The checks apply the settings too, but they know only the present code and the name of the embedded text.
+    """
+    if finding.code in NEVER or FaultTrait.ABOUT_SETTINGS in fault_of(finding.phrase).traits:
+        return False
+    if replaced_code(finding.phrase) in options.ignore and finding.code not in options.select:
+        return True
+    return any(options.ignores_in(finding.stable_location[0], selector) for selector in selectors_of(finding))
+
+
+def without_hidden_causes(
+    findings: Sequence[Finding], select: Sequence[str], recorded: Sequence[Finding] = ()
+) -> list[Finding]:
+    """Remove the findings that follow only from hidden ones, because a hidden finding fails no run.
+
+    A finding stays if `select` names its kind, or if its cause is one of the `recorded` findings.
+    """
+    causes = *findings, *recorded
+    reported = {(finding.code, finding.file, finding.span) for finding in causes}
+    reported |= {(finding.code, *finding.stable_location) for finding in causes}
+    return [
+        finding
+        for finding in findings
+        if not finding.causes
+        or not reported.isdisjoint(finding.causes)
+        or (finding.kind and selector_of(finding) in select)
+    ]
+
+
+def ignore_entries(loaded: LoadedTopology) -> Iterator[tuple[str, str | None, str | None]]:
+    """Yield the selector, the file and the ``about`` of each ``ignore`` entry of a topology."""
+    from momlint.model.topology.files import directory, join
+
+    for (source, _), checked in zip(loaded.documents, loaded.checked, strict=False):
+        if checked.model is None or not checked.model.ignore:
+            continue
+        for entry in checked.model.ignore:
+            file = None if entry.file is None else os.path.normpath(join(directory(source.file), entry.file))
+            yield selector_named(entry.code), file, entry.about
+
+
+def report_misspelt_ignores(result: FileResult, loaded: LoadedTopology, options: Options) -> None:
+    """Report each ``ignore`` entry with a name that no rule or kind has (MOM109)."""
+    for document, checked in enumerate(loaded.checked):
+        entries = checked.model.ignore if checked.model else None
+        for position, entry in enumerate(entries or ()):
+            if entry.code.islower() and options.selector_named(entry.code) == entry.code:
+                from momlint.model.topology.places.entry_places import ignored_code_place
+                from momlint.model.topology.validation.nearest import did_you_mean
+
+                message = phrase("unknown-rule", name=entry.code, hint=did_you_mean(entry.code, built_in_names()))
+                file, span, _ = loaded.locate(ignored_code_place(document, position))
+                add_problem(result, Problem("MOM109", span, message, "`momlint rules` lists the names"), file, options)
+
+
+def apply_ignores(result: FileResult, loaded: LoadedTopology, skipped: Sequence[object] = ()) -> None:
+    """Hide the findings that match the topology's `ignore_entries`, other than the `skipped` ones.
+
+    The entries exist because some configuration formats have no comments. They apply to the topology file itself only
+    if they have ``about``.
+    """
+    entries = [entry for entry in ignore_entries(loaded) if entry not in skipped]
+    if not entries:
+        return
+
+    def matching(finding: Finding, path: str, span: Span) -> Iterator[str]:
+        is_own = path == loaded.source.file
+        lines = result.sources.get(path, ())[span.start.line - 1 : span.end.line]
+        text = "\n".join([finding.message, *quotable(finding.code, finding.phrase), *lines])
+        for code, file, about in entries:
+            has_code = any(covers(code, selector) for selector in selectors_of(finding))
+            has_text = about in text if about is not None else not is_own
+            if has_code and has_text and file in (None, os.path.normpath(path)):
+                yield repr((code, file, about))
+
+    for index, finding in enumerate(result.findings):
+        locations = dict.fromkeys([(finding.file, finding.span), finding.stable_location])
+        ignored_by = tuple(entry for location in locations for entry in matching(finding, *location))
+        if ignored_by and finding.code not in {"MOM901", "MOM902"}:
+            result.findings[index] = replace(finding, is_hidden=True, ignored_by=ignored_by)
+
+
+def _unused_comment(codes: Sequence[str], span: Span, options: Options) -> Problem:
+    """Describe a suppression comment that names no rule, an unknown rule or unused `codes`."""
+    form = "write `# momlint: ignore[MOM302]`, or several codes separated by commas"
+    if not codes:
+        return Problem("MOM109", span, phrase("suppression-without-rule"), form)
+    known = [code for code, _ in options.names()]
+    unknown = [code for code in codes if not _is_kind(code) and not any(other.startswith(code) for other in known)]
+    if unknown:
+        from momlint.model.topology.validation.nearest import did_you_mean
+
+        names = dict.fromkeys([*known, *(name for _, name in options.names()), *built_in_names()])
+        return Problem(
+            "MOM109", span, phrase("unknown-rule", name=unknown[0], hint=did_you_mean(unknown[0], names)), form
+        )
+    unused = tuple(code.rpartition("/")[2] for code in codes)
+    return Problem(
+        "MOM109",
+        span,
+        phrase("unused-suppression", codes=", ".join(unused)),
+        "remove the comment, or the code that no longer applies",
+        data={"codes": unused},
+    )
+
+
+def _is_kind(selector: str) -> bool:
+    return "/" in selector and selector_named(selector.rpartition("/")[2]) == selector
+
+
+def _could_match(code: str, options: Options) -> bool:
+    """Return whether a rule with this prefix ran. A comment for a disabled rule or a change may still be needed."""
+    if _is_kind(code):
+        return options.selects(code)
+    if any(ignored.startswith(f"{code}/") for ignored in options.ignore):
+        return False
+    names = [name for name, _ in options.names() if name.startswith(code)]
+    return not names or any(options.selects(name) and name not in CHANGE_RULES for name in names)
+
+
+def with_severity(finding: Finding, severities: Sequence[tuple[str, str]]) -> Finding:
+    """Apply the configured severity to a finding. MOM901 and MOM902 keep theirs."""
+    severity = None if finding.code in NEVER else configured_severity(selectors_of(finding), severities)
+    return finding if severity is None else replace(finding, severity=severity)
+
+
+def configured_severity(selectors: Sequence[str], severities: Sequence[tuple[str, str]]) -> Severity | None:
+    """Return the severity that the settings give the first of some selectors that has one. The longest prefix wins."""
+    for selector in selectors:
+        if fitting := [(len(prefix), severity) for prefix, severity in severities if selector.startswith(prefix)]:
+            return Severity(max(fitting)[1])
+    return None

@@ -1,0 +1,609 @@
+"""Checks that the required deliveries of a bridged topology survive failures.
+
+A *scenario* is a declared colour, or a failure that ``tolerate`` covers. Take this topology:
+
+    links:
+      - {from: shop, to: hub-a, alternatives: {hub-a: [hub-b]}}
+      - {from: hub-a, to: cloud}
+      - {from: hub-b, to: cloud, topics: [stock]}
+    topics:
+      sales: {publishers: [shop], subscribers: [cloud]}
+    colours: {red: [hub-a], blue: [shop]}
+
+`Survival.in_colour` takes three steps in each colour:
+
+1. A `ViolationSearch` follows the messages over what is left. In ``red``, the shop's link moves to ``hub-b``, whose
+   filter drops ``sales``. The `Ledger` records that violation for the verdict.
+2. The violation becomes a finding at that filter. The filter is its *cause*, and a later scenario with the same cause
+   gets no second finding.
+3. A `RouteCensus` counts the exempt routes. ``blue`` stops the only publisher, so it leaves no route to check (MOM503).
+
+A tolerated failure differs in two ways. It may disconnect only the routes with an unprotected end, whereas a colour
+exempts any. And `LostRoutes` reports its losses at ``tolerate``, because the user did not name that failure.
+
+Methods raise `TooLarge` if a limit ends a search, and `ReplayError` if the engines disagree.
+
+Checks the subscriptions of a topology without publications in a colour.
+
+Any broker may then publish any topic, so a subscription needs a message from some other broker.
+
+Finds the violated requirements of one scenario, and does less work in a large topology.
+
+A small topology needs one step: remove what has failed, and check each requirement (see `deliveries.delivery`). If a
+link picks its address at run time, that step repeats for each *way* to pick.
+
+Take instead 5,000 shops that each send ``sales/{n}`` through a hub to the cloud. Three reductions apply:
+
+1. The entries differ only in their names, so they have one *signature*, and the first stands for all.
+2. An entry with thousands of clients is checked for a *sample* of their twins (see `sampling`).
+3. A failure can break only the entries whose messages pass near it, so the others are skipped (see `pruning`).
+
+These only ever show that a requirement holds. One that fails is checked again in the whole topology, because its
+finding counts the routes.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from functools import cached_property
+from typing import TypeVar
+
+from momlint.base.errors import TooLarge
+from momlint.findings import Draft, Place
+from momlint.findings.verdict import Trusted
+from momlint.model.bridged.form import BridgedNetwork
+from momlint.model.bridged.requirements import Requirement, Subscriber
+from momlint.model.bridged.scenarios import Scenario, is_tolerated, named
+from momlint.model.bridged.subscriptions import Need
+from momlint.model.topology.resolved_clients import ClientEnd
+from momlint.prove.bridged.confirm import OF_REQUIREMENTS
+from momlint.prove.bridged.deliveries.judge import DeliveryQuery, Judge, check_in_batches, combined
+from momlint.prove.bridged.deliveries.subscriptions import ExternalSources, UndeliveredMessage, missing
+from momlint.prove.bridged.deliveries.violations import DeliveryVerdict, Trip
+from momlint.prove.bridged.failures.exemptions import (
+    Exempt,
+    RequiredPublishers,
+    RouteGroup,
+    ScenarioExemptions,
+    explain_takeover,
+    named_in_colour,
+)
+from momlint.prove.bridged.graph.arrivals import bit_set
+from momlint.prove.bridged.loops.search import Outcomes
+from momlint.prove.bridged.reductions.regions import Pruner
+from momlint.prove.bridged.reductions.samples import Sampler
+from momlint.prove.conclusions import FaultyRoutes, Ledger
+from momlint.rules.bridged.deliveries import undelivered
+from momlint.rules.bridged.deliveries.clients import stopped_client
+from momlint.rules.bridged.deliveries.omitted_routes import in_scenario
+from momlint.rules.bridged.deliveries.requirements import forbidden_takeover, requirement_drafts
+from momlint.rules.bridged.failures.lost_routes import LostRoutes, RouteCensus
+
+Key = TypeVar("Key")
+#: A topology whose `Outcomes.size` exceeds this is pruned for each scenario.
+PRUNE_FROM = 10_000
+#: Normal operation samples a requirement with more clients than this, if the sample has at most this share of them.
+SAMPLE_FROM, SAMPLE_SHARE = 1_000, 0.5
+
+
+class Survival:
+    """Reports the deliveries that only a failure breaks, once for each cause."""
+
+    def __init__(
+        self,
+        outcomes: Outcomes,
+        pruner: Pruner,
+        verdict: DeliveryVerdict | None,
+        reported: Iterable[Draft],
+        ledger: Ledger | None = None,
+    ) -> None:
+        """Start from the `verdict` and the `reported` findings of normal operation. None checks no requirement."""
+        self.requirements: list[Requirement] = []
+        if verdict is not None:
+            self.requirements += (
+                entry for entry in outcomes.listed.required if entry.entry not in outcomes.skipped_keys
+            )
+        #: The violations of normal operation.
+        self.normal = verdict or DeliveryVerdict(outcomes.net)
+        #: Records every violation and exempt route, also those without a finding.
+        self.ledger = ledger or Ledger()
+        #: The causes of the findings that are already reported.
+        self.causes = frozenset(_cause(draft) for draft in reported if not draft.warned)
+        #: Whether the last colour left no links between two brokers that serve a route. ``tolerate`` forbids that.
+        self.has_disconnected = False
+        self._outcomes = outcomes
+        self._net = outcomes.net
+        self._search = ViolationSearch(outcomes, pruner, self.requirements, self.normal)
+        self._census = RouteCensus(outcomes, self.requirements)
+        self._lost_routes = LostRoutes(self.requirements, self.normal)
+        self._open_subscriptions = OpenSubscriptions(outcomes)
+
+    @property
+    def undecided(self) -> list[str]:
+        """Return or replace the list that collects the keys of the requirements that were too large in a scenario."""
+        return self._search.undecided
+
+    @undecided.setter
+    def undecided(self, keys: list[str]) -> None:
+        self._search.undecided = keys
+
+    @property
+    def prunes(self) -> bool:
+        """Return whether the topology is so large that the search reduces it."""
+        return self._search.prunes
+
+    @property
+    def all_routes(self) -> list[RouteGroup]:
+        """Return the routes of the entries of ``topics``, and then those of the subscriptions."""
+        return self._census.all_routes
+
+    def normally(self, into: DeliveryVerdict | None = None) -> DeliveryVerdict:
+        """Record and return the verdict of normal operation. The empty verdict `into` keeps a partial result."""
+        verdict = self._search.normally(into)
+        self._record(verdict, "MOM803")
+        self._record_details(verdict, "", with_losses=True)
+        return verdict
+
+    # Colours
+
+    def in_colour(self, scenario: Scenario, at_risk: Sequence[Requirement] | None = None) -> list[Draft]:
+        """Return the findings of a colour. If the solver has cleared some requirements, `at_risk` has the others."""
+        if not self._has_routes:
+            return []
+        connected = RequiredPublishers(scenario, self.requirements)
+        exempt = connected.exemptions.count(self.all_routes)
+        verdict = self._violations(scenario, self.requirements if at_risk is None else at_risk, connected)
+        assert scenario.colour is not None
+        name = scenario.colour.name
+        self._record_details(verdict, name, with_losses=True)
+        drafts = (in_scenario(draft, name) for draft in requirement_drafts(verdict))
+        return self._colour_findings(scenario, drafts, connected.exemptions, exempt)
+
+    def in_harmless_colour(self, scenario: Scenario, exemptions: ScenarioExemptions, exempt: Exempt) -> list[Draft]:
+        """Like `in_colour`, for a colour that is known to violate no requirement."""
+        if not self._has_routes:
+            return []
+        return self._colour_findings(scenario, [], exemptions, exempt)
+
+    def record_colour(self, scenario: Scenario) -> None:
+        """Like `in_colour`, but only fill the ledger, and only for the entries of ``topics``."""
+        connected = RequiredPublishers(scenario, self.requirements)
+        self._violations(scenario, self.requirements, connected)
+        self._record_exempt(scenario, connected.exemptions.count(self._census.entry_routes))
+
+    def may_violate(self, connected: RequiredPublishers) -> bool:
+        """Return False if each requirement is known to gain no violation in a colour. This records nothing."""
+        earlier = self.undecided
+        self.undecided = []
+        try:
+            verdict = self._search.in_scenario(connected.scenario, self.requirements, connected)
+            return bool(verdict.violated or self.undecided or self.moves_to_forbidden(connected.scenario))
+        finally:
+            self.undecided = earlier
+
+    @property
+    def _has_routes(self) -> bool:
+        return bool(self.requirements or self._census.subscription_routes)
+
+    def _colour_findings(
+        self, scenario: Scenario, violations: Iterable[Draft], exemptions: ScenarioExemptions, exempt: Exempt
+    ) -> list[Draft]:
+        """Return the findings for the violations and the exempt routes of a colour."""
+        drafts = [*violations, *self._forbidden_takeovers(scenario)]
+        drafts += self._missed_subscriptions(scenario, exemptions, exempt)
+        drafts = self._with_new_causes([explain_takeover(draft, scenario, exempt) for draft in drafts], scenario)
+        self._record_exempt(scenario, exempt)
+        return [*drafts, *self._census.colour_findings(scenario, exemptions, exempt)]
+
+    def _missed_subscriptions(self, scenario: Scenario, exemptions: ScenarioExemptions, exempt: Exempt) -> list[Draft]:
+        """Report the subscriptions that get nothing. If no publisher is declared, they are no requirements."""
+        if not (self._census.subscription_routes and self._net.publishes_anything):
+            return []
+        after = self._outcomes.of(scenario.working)
+        after.find_faults()
+        missed = [*self._open_subscriptions.missed(scenario, after, exemptions, exempt)]
+        self.ledger.violate("MOM803", {message.need.entry for message in missed if message.need.entry is not None})
+        return [*undelivered.report(after, missed)]
+
+    # Tolerated failures
+
+    def count_tolerated(self, *, with_subscriptions: bool) -> list[Draft]:
+        """Record the routes that the tolerated failures exempt. Return MOM503 if none is left."""
+        routes = self.all_routes if with_subscriptions else self._census.entry_routes
+        return self._census.count_tolerated(routes, self.ledger)
+
+    def after_tolerated(self, scenario: Scenario, requirements: Sequence[Requirement]) -> DeliveryVerdict:
+        """Return the violations of some requirements after a tolerated failure, and record them."""
+        return self._violations(scenario, requirements, RequiredPublishers.of(scenario, self.requirements))
+
+    def tolerating(self, scenario: Scenario, verdict: DeliveryVerdict) -> list[Draft]:
+        """Return the findings of a tolerated failure, given the `verdict` that `after_tolerated` has returned."""
+        # The budgets and ``never`` get the same findings as in a colour.
+        self._record_details(verdict, "", with_losses=False)
+        drafts = [*requirement_drafts(replace(verdict, lost=[], stopped={}))]
+        drafts += (replace(stopped_client(client), code="MOM502") for client in verdict.stopped.values())
+        drafts += self._forbidden_takeovers(scenario)
+        return [*self._with_new_causes(drafts, scenario), *self._lost_routes.findings(scenario, verdict)]
+
+    # Publishers that `takeover` moves to a forbidden broker. They cross no link, so the search does not see them.
+
+    def moves_to_forbidden(self, scenario: Scenario) -> bool:
+        """Return whether ``takeover`` moves a publisher to a forbidden broker."""
+        return any(self._forbidden_moves(scenario))
+
+    def _forbidden_takeovers(self, scenario: Scenario) -> Iterator[Draft]:
+        """Yield MOM819 for each publisher that ``takeover`` moves to a forbidden broker."""
+        return (forbidden_takeover(self._net, *move) for move in self._forbidden_moves(scenario))
+
+    def _forbidden_moves(self, scenario: Scenario) -> Iterator[tuple[Requirement, int, int]]:
+        for failed, target in scenario.moved.publishers.items():
+            for requirement in self._forbidding_from.get(failed, ()):
+                if target is not None and target in requirement.never:
+                    yield requirement, failed, target
+
+    @cached_property
+    def _forbidding_from(self) -> dict[int, list[Requirement]]:
+        """Return the requirements with ``never`` that each broker publishes."""
+        forbidding = defaultdict(list)
+        for requirement in self.requirements:
+            if not requirement.never:
+                continue
+            for publisher in dict.fromkeys(requirement.publishers):
+                forbidding[publisher].append(requirement)
+        return forbidding
+
+    # The ledger
+
+    def _violations(
+        self,
+        scenario: Scenario,
+        requirements: Sequence[Requirement],
+        connected: RequiredPublishers | None,
+        unsampled: Collection[str] = (),
+    ) -> DeliveryVerdict:
+        """Return the violations of a scenario that normal operation lacks, and record them in the ledger."""
+        verdict = self._search.in_scenario(scenario, requirements, connected, unsampled)
+        self._record(verdict, "MOM502" if scenario.colour is None else "MOM803")
+        self.ledger.violate("MOM819", (requirement.topic.name for requirement, _, _ in self._forbidden_moves(scenario)))
+        return verdict
+
+    def _record(self, verdict: DeliveryVerdict, undelivered_code: str) -> None:
+        self.ledger.violate(undelivered_code, {key for key, _ in verdict.undelivered})
+        self.ledger.violate(undelivered_code, {key for key, _, _ in verdict.stopped})
+        self.ledger.violate("MOM601", {key for key, _ in verdict.too_slow})
+        self.ledger.violate("MOM602", {key for key, _ in verdict.too_far})
+        for key, target in verdict.leaked:
+            if isinstance(target, ClientEnd) and target.hop.readable is None:
+                self.ledger.leave_unchecked(f"the rights of the service `{target.name}` are unknown", [key])
+            else:
+                self.ledger.violate("MOM819", [key])
+
+    def _record_details(self, verdict: DeliveryVerdict, scenario: str, *, with_losses: bool) -> None:
+        """Record the violations for a baseline. Some get no finding, because their cause has one already."""
+        by_code = {
+            "MOM803": verdict.details_of("MOM803", verdict.undelivered) if with_losses else [],
+            "MOM819": verdict.details_of("MOM819", verdict.leaked),
+            "MOM601": verdict.details_of("MOM601", verdict.too_slow),
+            "MOM602": verdict.details_of("MOM602", verdict.too_far),
+        }
+        for code, details in by_code.items():
+            if details:
+                self.ledger.add([FaultyRoutes(code, [detail._replace(scenario=scenario) for detail in details])])
+
+    def _record_exempt(self, scenario: Scenario, exempt: Exempt) -> None:
+        self.has_disconnected = exempt.routes.total() > exempt.stranded or bool(exempt.moved)
+        if exempt.routes and not is_tolerated(scenario):
+            self.ledger.exempt.update(exempt.routes)
+            self.ledger.name_exempt(named_in_colour(scenario, exempt))
+
+    # Causes
+
+    def _with_new_causes(self, drafts: Iterable[Draft], scenario: Scenario) -> list[Draft]:
+        """Keep the findings whose cause is new, and name the scenario in them."""
+        new = [draft for draft in drafts if _cause(draft) not in self.causes]
+        self.causes |= {*map(_cause, new)}
+        return [named(draft, scenario) for draft in new]
+
+    def still_new(self, drafts: Iterable[Draft], causes: frozenset[tuple[object, ...]]) -> list[Draft]:
+        """Record the `causes` of a worker's findings, and drop the findings whose cause has been reported since."""
+        repeated = causes & self.causes
+        self.causes |= causes
+        return [draft for draft in drafts if _cause(draft) not in repeated]
+
+    @property
+    def shared(self) -> set[str]:
+        """Return the names of the cached results that needed queries, and that all scenarios share."""
+        return {"missed_normally", "_recomputed"} & {*vars(self._open_subscriptions), *vars(self._outcomes)}
+
+
+def _cause(draft: Draft) -> tuple[object, ...]:
+    """Identify the cause of a finding. A pattern gives many subscribers one location."""
+    return draft.code, draft.place, draft.data.get("filter"), draft.data.get("client")
+
+
+class OpenSubscriptions:
+    """Compares each colour with the `outcomes` of normal operation. The methods raise `TooLarge` or `ReplayError`."""
+
+    def __init__(self, outcomes: Outcomes) -> None:
+        self._outcomes = outcomes
+        self._external = ExternalSources(outcomes)
+
+    def missed(
+        self, scenario: Scenario, after: Outcomes, exemptions: ScenarioExemptions, exempt: Exempt
+    ) -> Iterator[UndeliveredMessage]:
+        """Yield a message for each subscription that a colour leaves without any. Add the exempt ones to `exempt`."""
+        numbers = {need: number for number, need in enumerate(scenario.net.wanted)}
+        for message in missing(after):
+            need = message.need
+            if need.local or need.broker in scenario.down or not self._outcomes.has_entry(need.entry):
+                continue
+            original = self._outcomes.net.wanted[numbers[need]]
+            serving, subscriber = self._serving(original), Subscriber(original.broker, original.place)
+            if not serving:
+                continue
+            cut_off, _ = exemptions.split(serving, subscriber)
+            if serving == cut_off:
+                exempt.routes[None] += 1
+                exempt.listed.append((numbers[need], cut_off, subscriber))
+                exempt.cut.append((numbers[need], cut_off & ~bit_set(scenario.down), subscriber))
+            elif (need.place, need.broker) not in self.missed_normally:
+                yield message
+
+    @cached_property
+    def missed_normally(self) -> set[tuple[Place, int]]:
+        """Return the location and broker of each subscription that receives nothing in normal operation."""
+        return {(message.need.place, message.need.broker) for message in missing(self._outcomes)}
+
+    def _serving(self, need: Need) -> int:
+        """Return the other brokers that serve a subscription in normal operation."""
+        outcomes = self._outcomes.unreduced
+        origins = {analysed.topic_class.origin for analysed in outcomes.analysed if outcomes.arrives(analysed, need)}
+        return bit_set(origins - {need.broker}) | self._external.serving(need)
+
+
+class ViolationSearch:
+    """Checks some `requirements`. `normal` has their violations in normal operation, which a scenario does not repeat.
+
+    Methods raise `TooLarge` or `ReplayError`. `undecided` collects the keys of the requirements that were too large.
+    """
+
+    def __init__(
+        self, outcomes: Outcomes, pruner: Pruner, requirements: Sequence[Requirement], normal: DeliveryVerdict
+    ) -> None:
+        self.undecided: list[str] = []
+        self._outcomes = outcomes
+        self._net = outcomes.net
+        self._pruner = pruner.for_delivery
+        self._requirements = requirements
+        self._normal = normal
+        self._sampler = Sampler(outcomes.net, self._pruner, requirements)
+
+    @property
+    def prunes(self) -> bool:
+        """Return whether the topology is so large that each scenario is pruned."""
+        return self._outcomes.size > PRUNE_FROM and not self._net.has_demand_links
+
+    # Normal operation
+
+    def normally(self, into: DeliveryVerdict | None = None) -> DeliveryVerdict:
+        """Return the verdict of normal operation. The empty verdict `into` keeps what was found before a limit."""
+        outcomes = self._outcomes
+        intact = Scenario(self._net, ())
+        groups: list[Sequence[Requirement]] = []
+        holding: set[str] = set()
+        if self.prunes:
+            outcomes.cross_check.relies_on(Trusted.REDUCED_NETWORK, OF_REQUIREMENTS)
+            outcomes.signatures.trace_all(self._requirements, outcomes.spread)
+            groups += (group for group in outcomes.signatures.groups(self._requirements, intact) if len(group) > 1)
+            holding = self._represented(groups)
+
+        remaining = []
+        holding_routes = 0
+        for number, requirement in enumerate(self._requirements):
+            if requirement.topic.name in holding or self._holds_for_sample(number, intact):
+                holding_routes += requirement.routes
+            else:
+                remaining.append(requirement)
+
+        verdict = self._judged(DeliveryQuery.of(self._net, remaining), into)
+        self._extend_overdue(groups)
+        verdict.routes += holding_routes
+        return self._in_every_way(intact, verdict, self._requirements, None)
+
+    def _represented(self, groups: Sequence[Sequence[Requirement]]) -> set[str]:
+        """Return the keys of the requirements that hold because the first of their group does."""
+        if not groups:
+            return set()
+        undecided: list[str] = []
+        query = DeliveryQuery.of(self._net, [group[0] for group in groups])
+        violated = Judge(query, None, undecided=undecided, limits=self._outcomes.limits).check_all().violated
+        self._extend_overdue(groups)
+        in_doubt = violated.union(undecided)
+        represented: set[str] = set()
+        for first, *others in groups:
+            if first.topic.name not in in_doubt:
+                represented.update(other.topic.name for other in others)
+        return represented
+
+    def _holds_for_sample(self, number: int, intact: Scenario) -> bool:
+        """Return whether a requirement has many clients, and holds for a much smaller sample of them."""
+        clients = _count_clients(self._requirements[number])
+        if clients <= SAMPLE_FROM or not self.prunes:
+            return False
+        sample = self._sampler.sampled(number, intact, None)
+        if sample is None or _count_clients(sample) > clients * SAMPLE_SHARE:
+            return False
+        self._outcomes.applied["sampled clients"] += 1
+        undecided: list[str] = []
+        query = DeliveryQuery.of(self._sampler.keeping(intact, [sample]), [sample])
+        judge = Judge(query, self._outcomes.cross_check, undecided=undecided, limits=self._outcomes.limits)
+        return not (judge.check_all().violated or undecided)
+
+    # A failure
+
+    def in_scenario(
+        self,
+        scenario: Scenario,
+        requirements: Sequence[Requirement],
+        connected: RequiredPublishers | None,
+        unsampled: Collection[str] = (),
+    ) -> DeliveryVerdict:
+        """Return the violations of a scenario that normal operation lacks.
+
+        Without `connected`, no route is exempt. The requirements with a key in `unsampled` are checked in full.
+        """
+        first = self.in_one_way(scenario, requirements, connected, unsampled)
+        return self._in_every_way(scenario, first, requirements, connected)
+
+    def _in_every_way(
+        self,
+        scenario: Scenario,
+        first: DeliveryVerdict,
+        requirements: Sequence[Requirement],
+        connected: RequiredPublishers | None,
+    ) -> DeliveryVerdict:
+        """Add to the `first` verdict of a scenario the violations under other picks for its address choices."""
+        ways = self._outcomes.ways
+        if not ways.choices:
+            return first
+        keys = {requirement.topic.name for requirement in requirements}
+        numbers = [number for number, requirement in enumerate(self._requirements) if requirement.topic.name in keys]
+        try:
+            others = ways.covering(self._sampler.traffic(number, scenario) for number in numbers)
+            if connected is not None and scenario.colour is None:
+                others = ways.with_ways_to_core(others)
+        except TooLarge:
+            self.undecided += sorted(keys.difference(self.undecided))
+            return first
+        if not ways.are_all(others):
+            self._outcomes.cross_check.relies_on(Trusted.REDUCED_NETWORK, OF_REQUIREMENTS)
+        lost = {key for key, _ in (*first.undelivered, *first.cut_beyond)}
+        verdicts = []
+        for way in others:
+            # The picks decide which unprotected brokers a tolerated failure cuts off.
+            required = None if connected is None else connected.under(way)
+            verdicts.append((way, self.in_one_way(replace(scenario, way=way), requirements, required, lost)))
+        self.undecided[:] = dict.fromkeys(self.undecided)
+        return combined(ways, [({}, first), *verdicts])
+
+    def in_one_way(
+        self,
+        scenario: Scenario,
+        requirements: Sequence[Requirement],
+        connected: RequiredPublishers | None,
+        unsampled: Collection[str],
+    ) -> DeliveryVerdict:
+        """Like `in_scenario`, under the scenario's own picks."""
+        if requirements and self.prunes:
+            suspects = self._suspects(scenario, connected).union(unsampled)
+            requirements = [requirement for requirement in requirements if requirement.topic.name in suspects]
+        if not requirements:
+            return DeliveryVerdict(self._net)
+        return self._new_violations(scenario.working, requirements, scenario, connected)
+
+    def _suspects(self, scenario: Scenario, connected: RequiredPublishers | None) -> set[str]:
+        """Return the keys of the requirements that the three reductions cannot clear."""
+        outcomes = self._outcomes
+        outcomes.applied["pruned scenarios"] += 1
+        affected = self._pruner.affected(scenario)
+        near = [entry for entry in self._sampler.near(affected) if entry.topic.name not in outcomes.limits.overdue]
+
+        groups = {}
+        for group in outcomes.signatures.groups(near, scenario, connected):
+            groups[group[0].topic.name] = group
+            outcomes.applied["equal signatures"] += len(group) - 1
+
+        suspects: set[str] = set()
+        for part, samples in self._sampler.batches(scenario, groups, affected):
+            for key in self._new_violations(part, samples, scenario, connected).violated:
+                suspects.update(requirement.topic.name for requirement in groups[key])
+        self._extend_overdue(groups.values())
+        # A first requirement that is too large says nothing about the others.
+        for key in groups.keys() & self.undecided:
+            suspects.update(requirement.topic.name for requirement in groups[key][1:])
+        return suspects
+
+    def _new_violations(
+        self,
+        net: BridgedNetwork,
+        requirements: Sequence[Requirement],
+        scenario: Scenario,
+        connected: RequiredPublishers | None,
+    ) -> DeliveryVerdict:
+        """Check some requirements in `net`, which is all that a scenario leaves, or a part of that."""
+        query = DeliveryQuery.of(net, requirements, scenario.moved)
+        verdict = self._judged(query._replace(connected=connected, with_filters=not self.prunes))
+        verdict = _without(verdict, self._normal)
+        return verdict if connected is None else _with_cuts_apart(verdict, connected)
+
+    # Both
+
+    def _judged(self, query: DeliveryQuery, into: DeliveryVerdict | None = None) -> DeliveryVerdict:
+        judge = Judge(query, self._outcomes.cross_check, undecided=self.undecided, limits=self._outcomes.limits)
+        return check_in_batches(judge, self._outcomes.spread, into)
+
+    def _extend_overdue(self, groups: Iterable[Sequence[Requirement]]) -> None:
+        """Make each group of alike requirements overdue if its first is."""
+        for group in groups:
+            self._outcomes.limits.extend(group[0].topic.name, (other.topic.name for other in group))
+
+
+def _count_clients(requirement: Requirement) -> int:
+    return len(requirement.publishers) + len(requirement.subscribers)
+
+
+def _with_cuts_apart(verdict: DeliveryVerdict, connected: RequiredPublishers) -> DeliveryVerdict:
+    """Move the undelivered routes that get MOM510 to `cut_beyond`."""
+    undelivered, cut_beyond = {}, {}
+    for route, publishers in verdict.undelivered.items():
+        cut = publishers & connected.beyond_uplinks(route[0], route[1].broker)
+        if cut:
+            cut_beyond[route] = cut
+        if publishers != cut:
+            undelivered[route] = publishers ^ cut
+    if not cut_beyond:
+        return verdict
+    lost = []
+    for loss in verdict.lost:
+        if publishers := loss.publishers & undelivered.get((loss.requirement.topic.name, loss.subscriber), 0):
+            lost.append(loss._replace(publishers=publishers))
+    return replace(verdict, undelivered=undelivered, cut_beyond=cut_beyond, lost=lost)
+
+
+def _without(verdict: DeliveryVerdict, normal: DeliveryVerdict) -> DeliveryVerdict:
+    """Remove the violations of `normal` from a verdict."""
+
+    def new(routes: Mapping[Key, int], known: Mapping[Key, int]) -> dict[Key, int]:
+        return {key: rest for key, publishers in routes.items() if (rest := publishers & ~known.get(key, 0))}
+
+    missed, leaked = new(verdict.undelivered, normal.undelivered), new(verdict.leaked, normal.leaked)
+    # A route that leaks some topics in normal operation may leak further ones now.
+    for route in (route for route in verdict.leaked if route in normal.leaked):
+        for routes, subset, _ in verdict.details.get(("MOM819", route), ()):
+            if further := routes.publishers & ~normal.leaking_all(route, routes.publishers, subset):
+                leaked[route] = leaked.get(route, 0) | further
+
+    def is_new_leak(trip: Trip) -> bool:
+        publisher = leaked.get(trip.route, 0) & 1 << trip.source
+        return bool(publisher) and not normal.leaking_all(trip.route, publisher, trip.detail and trip.detail.subset)
+
+    lost = (
+        loss._replace(publishers=loss.publishers & missed.get((loss.requirement.topic.name, loss.subscriber), 0))
+        for loss in verdict.lost
+    )
+    too_far = new(verdict.too_far, normal.too_far)
+    too_slow = new(verdict.too_slow, normal.too_slow)
+    return replace(
+        verdict,
+        undelivered=missed,
+        too_far=too_far,
+        too_slow=too_slow,
+        slowest={key: verdict.slowest[key] for key, _ in too_slow},
+        leaked=leaked,
+        stopped={key: client for key, client in verdict.stopped.items() if key not in normal.stopped},
+        lost=[loss for loss in lost if loss.publishers],
+        late=verdict.late if too_far else [],
+        forbidden=[*filter(is_new_leak, verdict.forbidden)],
+    )

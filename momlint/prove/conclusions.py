@@ -1,0 +1,552 @@
+"""Defines what a rule about messages returns: its findings, and what it has proved, assumed or left out.
+
+Each of these is a *conclusion*. A search yields them as it goes, so a time limit loses none that it has reached. The
+check of ``durable`` might yield:
+
+    Checked(durable_routes=2)             it has followed two routes
+    Assumed({"standby-backlog"})          the proof needs this condition
+    Violated("MOM820", ["orders"])        this entry of ``topics`` fails
+    Draft("MOM820", ...)                  the finding that says why
+    Limit("outage-during-failure")        the verdict lists this as not covered
+
+`bridged.proof` and `routed.proof_records` add up the conclusions of all stages.
+
+Ends the check of a topology with an input error before any long search, because its author must edit it anyway.
+
+Adds up the state of each requirement (an entry of ``topics``) from all checks of one topology.
+
+A check reports *states*, each for the keys of some entries. For example:
+
+    Violated("MOM803", ["orders"])                  `orders` fails
+    Undecided("it takes too long", ALL_ENTRIES)     every other entry is undecided
+
+A requirement is violated if a check refutes it, undecided if a check did not finish, and unchecked if a check does not
+apply to it. Otherwise it holds.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Callable, Collection, Generator, Iterable, Iterator, Mapping, Sequence, Set
+from dataclasses import dataclass, field
+from enum import Enum
+from itertools import chain, islice
+from typing import TYPE_CHECKING, Final, TypeAlias, TypeVar
+
+from momlint.base.errors import InternalError, ReplayError
+from momlint.findings import CheckedRequirement, Draft, Proof, Summary
+from momlint.findings.settings import Acknowledgement, Setting
+from momlint.findings.verdict import MAX_EXEMPTIONS, AssumedDetail, ExemptRoute, Limit, RequiredClient
+from momlint.model.topology.load import LoadedTopology
+from momlint.model.topology.resolved import Topic, Topology
+from momlint.prove.interface import Analysis, Outcome, Request
+
+if TYPE_CHECKING:
+    from momlint.findings.routes import DetailedRoutes
+    from momlint.model.facts.queue_limits import Amount
+
+
+T = TypeVar("T")
+
+#: A search is long if the topology has more brokers, links and topics than this.
+MAX_SIZE: Final = 200
+#: It is also long if that size, times the number of failure scenarios, exceeds this.
+MAX_SIZE_IN_ALL_SCENARIOS: Final = 5_000
+
+#: The sections in which a dropped entry can change the result for any requirement.
+_NEEDED_SECTIONS: Final = (
+    "brokers",
+    "links",
+    "groups",
+    "routing.protocol",
+    "routing.tables",
+    "failures.colours",
+    "failures.recovery",
+    "failures.takeover",
+    "failures.tolerate",
+)
+_NO_CODES: Final = frozenset[str]()
+
+
+@dataclass(frozen=True)
+class Checked:
+    """How much a search has checked. The verdict states the totals."""
+
+    required_routes: int = 0
+    durable_routes: int = 0
+    writable_stores: int = 0
+    #: The pairs of brokers that a failure exempts in a routed topology, once for each scenario.
+    exempt_pairs: int = 0
+    #: The number of failure scenarios.
+    scenarios: int = 0
+    specifications: int = 0
+    #: The specifications that the solver or NuSMV has confirmed.
+    confirmed_specifications: int = 0
+    #: The highest latency of a route with a budget.
+    slowest_ms: float = 0.0
+    #: Describes each outage of machines or zones, with the number of routes that must survive it.
+    domain_outages: Mapping[str, int] = field(default_factory=dict)
+    #: Whether a subscriber misses a message in normal operation.
+    has_missed_message: bool = False
+    #: Whether the check of ``max_outage`` has left out a queue. A loop gives a queue no finite backlog.
+    has_uncounted_backlog: bool = False
+
+
+@dataclass(frozen=True)
+class Assumed:
+    """The proof needs these conditions. An `AssumedDetail` states a condition together with its subject."""
+
+    conditions: Collection[str]
+
+
+@dataclass(frozen=True)
+class Settled:
+    """These conditions need no assumption, because the links of the clients were checked."""
+
+    conditions: Collection[str]
+
+
+@dataclass(frozen=True)
+class Gap:
+    """The subject of this finding (MOM816) makes the result incomplete."""
+
+    draft: Draft
+
+
+@dataclass(frozen=True)
+class CutShort:
+    """The rule with this `code` may have more findings than the report counts."""
+
+    code: str
+
+
+@dataclass(frozen=True)
+class Unanswered:
+    """The query about `subject` has exceeded a limit (MOM901)."""
+
+    subject: str
+    why: str
+
+
+@dataclass(frozen=True)
+class Repeated:
+    """This unanswered `query` was recorded once more, and does not count again."""
+
+    query: Unanswered
+
+
+@dataclass(frozen=True)
+class Disagreement:
+    """The engines disagree about `subject`, which is a bug in momlint (MOM902)."""
+
+    subject: str
+    details: str
+
+
+class StageValue:
+    """The base of a value that a search passes to its own stage. Other stages ignore it."""
+
+
+@dataclass(frozen=True)
+class Violated:
+    """Some entries violate the rule with this `code`."""
+
+    code: str
+    keys: Collection[str]
+
+
+@dataclass(frozen=True)
+class FaultyRoutes:
+    """Some routes violate the rule with this `code`. A baseline must record them, even if no finding shows them."""
+
+    code: str
+    details: Sequence[DetailedRoutes]
+
+
+class AllEntries(Enum):
+    """The type of `ALL_ENTRIES`."""
+
+    ALL = "all"
+
+
+Keys: TypeAlias = Collection[str] | AllEntries
+
+
+@dataclass(frozen=True)
+class Undecided:
+    """A check of some entries did not finish. An entry keeps its first reason."""
+
+    why: str
+    keys: Keys
+
+
+@dataclass(frozen=True)
+class Unchecked:
+    """A check does not apply to some entries. An entry keeps its first reason."""
+
+    why: str
+    keys: Keys
+
+
+@dataclass(frozen=True)
+class Exempted:
+    """Failures exempt some routes. `counts` is like `Ledger.exempt`, and `examples` names the first routes."""
+
+    counts: Mapping[str | None, int]
+    examples: Sequence[ExemptRoute]
+
+
+@dataclass(frozen=True)
+class SizeLimit:
+    """A number of `messages`, among them those of the entry with this `key`, must fit into a limit in bytes."""
+
+    key: str
+    most_bytes: Amount | None
+    messages: int
+
+
+@dataclass(frozen=True)
+class EntryClients:
+    """The clients that an entry names, with what the checks assume of them."""
+
+    key: str
+    clients: tuple[RequiredClient, ...]
+
+
+@dataclass(frozen=True)
+class SharedRoutes:
+    """What the entries share with each other, and with the lists of a bridged topology."""
+
+    #: For an entry, the further keys whose states count for it.
+    parts: Mapping[str, Sequence[str]] = field(default_factory=dict)
+    #: For an entry, the number of routes that replaces its own.
+    routes: Mapping[str, int] = field(default_factory=dict)
+    #: The entries that need no route of their own.
+    heard: Set[str] = frozenset()
+
+
+EntryState: TypeAlias = (
+    Violated | FaultyRoutes | Undecided | Unchecked | Exempted | SizeLimit | EntryClients | SharedRoutes
+)
+
+
+Conclusion: TypeAlias = (
+    Draft
+    # What a rule has proved.
+    | Checked
+    | EntryState
+    | Acknowledgement
+    # What it has assumed.
+    | Assumed
+    | AssumedDetail
+    | Settled
+    | Setting
+    # What it has left out.
+    | Limit
+    | Gap
+    | CutShort
+    | Unanswered
+    | Repeated
+    | Disagreement
+    | StageValue
+)
+
+
+class Conclusions:
+    """An immutable sequence of conclusions. The constructor joins its `parts`, and so does ``+``."""
+
+    def __init__(self, *parts: Iterable[Conclusion]) -> None:
+        self._all = tuple(chain(*parts))
+
+    def __iter__(self) -> Iterator[Conclusion]:
+        return iter(self._all)
+
+    def __add__(self, later: Iterable[Conclusion]) -> Conclusions:
+        return Conclusions(self, later)
+
+    def of(self, kind: type[T]) -> list[T]:
+        """Return the conclusions of one kind, in their order."""
+        return [conclusion for conclusion in self._all if isinstance(conclusion, kind)]
+
+    @property
+    def drafts(self) -> list[Draft]:
+        """Return the findings."""
+        return self.of(Draft)
+
+    def without_drafts(self) -> Conclusions:
+        """Return everything but the findings."""
+        return Conclusions(conclusion for conclusion in self._all if not isinstance(conclusion, Draft))
+
+    def has_error(self, *codes: str) -> bool:
+        """Return whether one of some rules has a finding that its check did not lower to a warning."""
+        return any(draft.code in codes and not draft.warned for draft in self.drafts)
+
+    @property
+    def assumed(self) -> set[str]:
+        """Return the conditions that some check assumes, and that none has settled."""
+        conditions = {condition for assumed in self.of(Assumed) for condition in assumed.conditions}
+        conditions.update(detail.condition for detail in self.of(AssumedDetail))
+        return conditions.difference(*(settled.conditions for settled in self.of(Settled)))
+
+    def ledger(self) -> Ledger:
+        """Return the state of each entry of ``topics``."""
+        return Ledger(conclusion for conclusion in self._all if isinstance(conclusion, EntryState))
+
+    def ledger_for_search(self) -> Ledger:
+        """Return a new ledger for a later search. It has only the violations and routes, which never count twice."""
+        return Ledger((*self.of(SharedRoutes), *self.of(Violated)))
+
+
+def gaps_among(drafts: Iterable[Draft]) -> list[Gap]:
+    """Return a gap for each finding about incomplete input."""
+    return [Gap(draft) for draft in drafts if draft.code == "MOM816"]
+
+
+def set_aside(kind: type[T], conclusions: Iterable[Conclusion]) -> Generator[Conclusion, None, list[T]]:
+    """Yield the conclusions of all other kinds, and then return those of one `kind`, which need more work.
+
+    For example, ``drafts = yield from set_aside(Draft, search)`` lets a rule merge its findings before it yields them.
+    """
+    kept: list[T] = []
+    for conclusion in conclusions:
+        if isinstance(conclusion, kind):
+            kept.append(conclusion)
+        else:
+            yield conclusion
+    return kept
+
+
+def stopped_analysis(
+    loaded: LoadedTopology, request: Request, refusals: Callable[[], Iterable[Draft]] = tuple
+) -> Analysis | None:
+    """Return an analysis without a search, if an input error fails the run and the search would be long.
+
+    `refusals` returns the findings about a network that its product would not run.
+    """
+    topology = loaded.topology
+    assert topology is not None
+    if not is_long_search(topology):
+        return None
+    drafts = [*refusals()]
+    if topology.specs:
+        from momlint.model.formulas.reading import unreadable
+
+        drafts += unreadable(topology)
+    if request.has_input_error or any(map(request.fails_run, drafts)):
+        return _StoppedAnalysis(loaded, request, drafts)
+    return None
+
+
+def size_of(topology: Topology) -> int:
+    """Count the brokers, links and topics."""
+    return len(topology.brokers) + len(topology.links) + len(topology.topics)
+
+
+def is_long_search(topology: Topology) -> bool:
+    """Estimate from its sizes whether the check of a topology takes much longer than reading it."""
+    size, elements = size_of(topology), len(topology.brokers) + len(topology.links)
+    scenarios = len(topology.colours)
+    if topology.tolerate is not None:
+        # The cap keeps the power small, whatever number the file has.
+        scenarios += sum(elements ** min(case.size, 4) for case in topology.tolerate.cases)
+    return size > MAX_SIZE or size * scenarios > MAX_SIZE_IN_ALL_SCENARIOS
+
+
+class _StoppedAnalysis:
+    """An analysis that has only the findings which need no search."""
+
+    def __init__(self, loaded: LoadedTopology, request: Request, drafts: list[Draft]) -> None:
+        self._loaded = loaded
+        self._request = request
+        self._drafts = drafts
+
+    def drafts(self) -> Iterator[Draft]:
+        """Yield the findings."""
+        return iter(self._drafts)
+
+    def disagreed(self, code: str, error: ReplayError) -> None:
+        """Raise `InternalError`, because none of the findings has a counterexample to replay."""
+        raise InternalError(f"{code} was replayed without a search") from error
+
+    def outcome(self, found: Collection[str]) -> Outcome:
+        """Return the counts of the topology, and no claim."""
+        topology = self._loaded.topology
+        assert topology is not None
+        ledger = Ledger()
+        ledger.leave_unchecked("the topology has an input error")
+        summary = Summary(
+            brokers=len(topology.brokers),
+            links=len(topology.links),
+            colours=len(topology.colours) if topology.colours_declared else 0,
+            topics=len(topology.topics),
+        )
+        outcome = Outcome(summary, Proof(requirements=ledger.records(self._loaded)), is_stopped=True)
+        if self._request.certificate_folder is not None:
+            outcome.uncertified.append(f"{self._loaded.source.file}: the topology has an input error")
+        return outcome
+
+
+#: Stands for the keys of all entries.
+ALL_ENTRIES: Final = AllEntries.ALL
+_Reasons: TypeAlias = dict[str | AllEntries, str]
+
+
+class Ledger:
+    """The sum of some states, by the key of each entry.
+
+    A long search gets a ledger of its own. It looks up what is violated already, and records each new state at once.
+    If a time limit stops the search, its caller still has the `states`.
+    """
+
+    def __init__(self, states: Iterable[EntryState] = ()) -> None:
+        #: The codes of the rules that each entry violates.
+        self.violated: dict[str, frozenset[str]] = {}
+        #: The exempt routes, once for each scenario. None holds the routes that no entry requires.
+        self.exempt: Counter[str | None] = Counter()
+        self.exemptions: list[ExemptRoute] = []
+        self._faulty_routes: list[FaultyRoutes] = []
+        self._clients: dict[str, tuple[RequiredClient, ...]] = {}
+        self._message_bytes: dict[str, int] = {}
+        self._undecided: _Reasons = {}
+        self._unchecked: _Reasons = {}
+        self._shared = SharedRoutes()
+        self.add(states)
+
+    def add(self, states: Iterable[EntryState]) -> None:
+        """Record some states, in their order."""
+        for state in states:
+            match state:
+                case Violated(code, keys):
+                    self.violate(code, keys)
+                case FaultyRoutes():
+                    self._faulty_routes.append(state)
+                case Undecided(why, keys):
+                    self.leave_undecided(why, keys)
+                case Unchecked(why, keys):
+                    self.leave_unchecked(why, keys)
+                case Exempted(counts, examples):
+                    self.exempt.update(counts)
+                    self.name_exempt(examples)
+                case SizeLimit(key, most_bytes, messages):
+                    self._limit_size(key, most_bytes, messages)
+                case EntryClients(key, clients):
+                    self._clients[key] = clients
+                case SharedRoutes():
+                    self._shared = state
+
+    def states(self) -> Iterator[EntryState]:
+        """Yield what a search has recorded: the violated, undecided and unchecked entries, and the exempt routes."""
+        keys_by_code: dict[str, list[str]] = defaultdict(list)
+        for key, codes in self.violated.items():
+            for code in codes:
+                keys_by_code[code].append(key)
+        for code, keys in keys_by_code.items():
+            yield Violated(code, keys)
+        yield from self._faulty_routes
+        for scope, why in self._undecided.items():
+            yield Undecided(why, scope if scope is ALL_ENTRIES else [scope])
+        for scope, why in self._unchecked.items():
+            yield Unchecked(why, scope if scope is ALL_ENTRIES else [scope])
+        yield Exempted(self.exempt.copy(), tuple(self.exemptions))
+
+    def routes_of(self, topic: Topic) -> int:
+        """Return the number of routes that an entry requires."""
+        return self._shared.routes.get(topic.name, topic.routes)
+
+    def violate(self, code: str, keys: Iterable[str]) -> None:
+        """Record that some entries violate a rule."""
+        codes = frozenset([code])
+        for key in keys:
+            self.violated[key] = self.violated[key] | codes if key in self.violated else codes
+
+    @property
+    def has_undecided(self) -> bool:
+        """Return whether a check of any entry did not finish."""
+        return bool(self._undecided)
+
+    def violates(self, key: str, code: str) -> bool:
+        """Return whether an entry is known to violate a rule."""
+        return code in self.violated.get(key, ())
+
+    def name_exempt(self, routes: Iterable[ExemptRoute]) -> None:
+        """Record the names of exempt routes. Read no more of them than `MAX_EXEMPTIONS` allows."""
+        self.exemptions += islice(routes, MAX_EXEMPTIONS - len(self.exemptions))
+
+    def _limit_size(self, key: str, most_bytes: Amount | None, messages: int) -> None:
+        if most_bytes and messages:
+            average = int(most_bytes // messages)
+            self._message_bytes[key] = min(average, self._message_bytes.get(key, average))
+
+    def leave_undecided(self, why: str, keys: Iterable[str] | AllEntries = ALL_ENTRIES) -> None:
+        """Record that a check of some entries did not finish. The first reason stays."""
+        _record_reason(self._undecided, why, keys)
+
+    def leave_unchecked(self, why: str, keys: Iterable[str] | AllEntries = ALL_ENTRIES) -> None:
+        """Record that a check does not apply to some entries. The first reason stays."""
+        _record_reason(self._unchecked, why, keys)
+
+    def records(self, loaded: LoadedTopology) -> tuple[CheckedRequirement, ...]:
+        """Return a record for each entry of ``topics``, in file order."""
+        topology = loaded.topology
+        assert topology is not None
+        undecided = self._undecided.get(ALL_ENTRIES, "")
+        unchecked = _unreadable(topology) or self._unchecked.get(ALL_ENTRIES, "")
+        records = []
+        for topic in topology.topics:
+            key, routes, forbidden = topic.name, self.routes_of(topic), topic.forbidden_routes
+            keys = (key, *self._shared.parts.get(key, ()))
+            vacuous = _vacuous(topic, routes + forbidden + (key in self._shared.heard))
+            file, span, _ = loaded.locate(topic.place.key)
+            records.append(
+                CheckedRequirement(
+                    topic=key,
+                    file=file,
+                    span=span,
+                    routes=routes,
+                    forbidden=forbidden,
+                    exempt=self.exempt.get(key, 0),
+                    violated=_NO_CODES.union(*(self.violated.get(part, ()) for part in keys)),
+                    undecided=_first_reason(self._undecided, keys) or undecided,
+                    unchecked=vacuous or unchecked or _first_reason(self._unchecked, keys),
+                    clients=self._clients.get(key, ()),
+                    stated_filter=topic.stated_filter,
+                    message_bytes=self._message_bytes.get(key),
+                    row=loaded.origins.row_names.get(key),
+                )
+            )
+        return tuple(records)
+
+
+def _first_reason(reasons: _Reasons, keys: Iterable[str]) -> str:
+    return next((reasons[key] for key in keys if key in reasons), "")
+
+
+def _record_reason(reasons: _Reasons, reason: str, keys: Iterable[str] | AllEntries) -> None:
+    if keys is ALL_ENTRIES:
+        reasons.setdefault(ALL_ENTRIES, str(reason))
+        return
+    for key in keys:
+        reasons.setdefault(key, str(reason))
+
+
+def _unreadable(topology: Topology) -> str:
+    """Return why no requirement of a topology can be checked in full, or an empty string."""
+    for colour in topology.colours:
+        if colour.incomplete:
+            return f"the scenario `{colour.name}` has an unknown name"
+    for section in _NEEDED_SECTIONS:
+        if section in topology.incomplete:
+            return f"`{section}` could not be read in full"
+    return ""
+
+
+def _vacuous(topic: Topic, pairs: int) -> str:
+    """Return why an entry with a number of required and forbidden `pairs` cannot be checked, or an empty string."""
+    if topic.incomplete:
+        return "it could not be read in full"
+    # An entry with only a rate declares the messages that fill queues.
+    if pairs or (topic.publishers and (topic.wildcard_subscribers or (topic.rate and not topic.never))):
+        return ""
+    if not topic.publishers:
+        return "it has no publishers"
+    return "`never` names only its publisher" if topic.never else "it has no subscribers"

@@ -1,0 +1,139 @@
+"""State as ordered cases how failover, uplinks and ties change the next hops of an overlay, for a solver.
+
+A message has these variables besides ``src``, ``dest`` and ``colour``:
+
+- ``src_broker`` and ``dest_broker`` serve the two clients after any failover.
+- ``src_hub`` is the next hop of an edge that sends the message, and ``dest_hub`` is the hub of an edge that receives
+  it. Without an edge or a working uplink, they equal the broker.
+
+The message starts at ``src_broker``. Where no case applies, it takes the overlay's next hop towards ``dest_hub``.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, NamedTuple
+
+from momlint.prove.routed.budgets.longest import members_of
+from momlint.prove.routed.uplinks.walks import Target
+
+if TYPE_CHECKING:
+    from momlint.model.topology.takeover import Role
+    from momlint.prove.routed.uplinks.walks import WalkSearch
+
+
+class Case(NamedTuple):
+    """If each variable in `conditions` has one of its values, the result is any of `values`, or the variable `copy`."""
+
+    conditions: Mapping[str, Sequence[int]]
+    values: Sequence[int] = ()
+    copy: str | None = None
+
+
+class ForwardingRules(NamedTuple):
+    """The cases of each variable, of which the last always applies, and those of the next hop.
+
+    The `edge_hops` come first. Otherwise ``dest_hub`` passes the message to ``dest_broker``, and then `ties` apply.
+    """
+
+    variables: Mapping[str, Sequence[Case]]
+    edge_hops: Sequence[Case]
+    ties: Sequence[Case]
+
+    def at(self, broker: int) -> tuple[list[Case], list[Case]]:
+        """Return the `edge_hops` and the `ties` that can apply at one broker."""
+        return (
+            [case for case in self.edge_hops if broker in case.conditions.get("loc", [broker])],
+            [case for case in self.ties if broker in case.conditions["loc"]],
+        )
+
+    @property
+    def is_empty(self) -> bool:
+        """Return whether every message follows the overlay from ``src`` to ``dest``."""
+        return not (self.edge_hops or self.ties) and all(len(cases) == 1 for cases in self.variables.values())
+
+
+def forwarding_rules(search: WalkSearch | None, *, with_ties: bool = True) -> ForwardingRules:
+    """Return the rules of a topology, or those that change nothing if `search` is None."""
+    defaults = {"src_broker": "src", "dest_broker": "dest", "src_hub": "src_broker", "dest_hub": "dest_broker"}
+    variables: dict[str, list[Case]] = {variable: [] for variable in defaults}
+    edge_hops: list[Case] = []
+    ties: list[Case] = []
+    if search is not None:
+        variables["src_broker"] += _failovers(search, "src", "publishers")
+        variables["dest_broker"] += _failovers(search, "dest", "subscribers")
+        if edges := [broker for broker, is_client in enumerate(search.is_client) if is_client]:
+            variables["src_hub"] += (*_direct_links(search), *_hubs(search, edges, "src_broker", "publishers"))
+            variables["dest_hub"] += _hubs(search, edges, "dest_broker", "subscribers")
+            edge_hops = [Case({"loc": edges}, copy="src_hub"), Case({"dest_hub": edges}, copy="loc")]
+            edge_hops += _own_routes(search, edges)
+        if with_ties and search.model.computes_routes:
+            ties += _ties(search)
+    for variable, default in defaults.items():
+        variables[variable].append(Case({}, copy=default))
+    return ForwardingRules(variables, edge_hops, ties)
+
+
+def _failovers(search: WalkSearch, variable: str, role: Role) -> Iterator[Case]:
+    for server in search.model.servers_of(search.model.topology.takeover, role):
+        if server.after and (colours := search.paths.serving(server)):
+            yield Case({variable: [server.home], "colour": members_of(colours)}, [server.broker])
+
+
+def _direct_links(search: WalkSearch) -> Iterator[Case]:
+    for (source, dest), arcs in search.network.direct.items():
+        for arc in arcs:
+            if colours := search.paths.using(arc):
+                yield Case({"src_broker": [source], "dest_broker": [dest], "colour": members_of(colours)}, [dest])
+
+
+def _hubs(search: WalkSearch, edges: Iterable[int], variable: str, role: Role) -> Iterator[Case]:
+    """Yield the hubs of each edge's working uplinks."""
+    for edge in edges:
+        parts: list[tuple[frozenset[int], int]] = [(frozenset(), search.paths.colours)]
+        for hub, arc in search.model.uplinks(edge, role):
+            works = search.paths.using(arc)
+            with_hub = [(hubs | {hub}, colours & works) for hubs, colours in parts]
+            without_hub = [(hubs, colours & ~works) for hubs, colours in parts]
+            parts = [(hubs, colours) for hubs, colours in with_hub + without_hub if colours]
+        yield from _cases({variable: [edge]}, ((sorted(hubs), colours) for hubs, colours in parts if hubs))
+
+
+def _own_routes(search: WalkSearch, edges: Iterable[int]) -> Iterator[Case]:
+    """Yield all next hops for the edges that have routes of their own."""
+    for edge in edges:
+        targets = {search.network.target(last) for last in search.network.attachments(edge, "subscribers")}
+        with_own_routes = [target for target in targets if target.edge is not None]
+        for target in sorted(with_own_routes):
+            for broker in _forwarders(search):
+                parts = []
+                for colours, choices in search.paths.divided(
+                    search.towards(target), broker, search.paths.working(broker)
+                ):
+                    parts.append(([edge] if broker == choices.dest else choices.next_hops(broker), colours))
+                yield from _cases({"dest_broker": [edge], "dest_hub": [target.hub], "loc": [broker]}, parts)
+
+
+def _ties(search: WalkSearch) -> Iterator[Case]:
+    brokers = _forwarders(search)
+    for dest in brokers:
+        towards = search.towards(Target(dest))
+        for broker in brokers:
+            if broker != dest and len(search.model.hops[broker]) > 1:
+                branches = search.paths.divided(towards, broker, search.paths.working(broker))
+                parts = [(choices.next_hops(broker), colours) for colours, choices in branches]
+                yield from _cases({"dest_hub": [dest], "loc": [broker]}, (part for part in parts if len(part[0]) > 1))
+
+
+def _forwarders(search: WalkSearch) -> list[int]:
+    return [broker for broker, is_client in enumerate(search.is_client) if not is_client]
+
+
+def _cases(conditions: Mapping[str, Sequence[int]], parts: Iterable[tuple[list[int], int]]) -> Iterator[Case]:
+    """Yield one case for each distinct list of values, in all the colours that have it."""
+    colours_of: dict[tuple[int, ...], int] = defaultdict(int)
+    for values, colours in parts:
+        colours_of[tuple(values)] |= colours
+    for distinct, colours in colours_of.items():
+        yield Case({**conditions, "colour": members_of(colours)}, distinct)

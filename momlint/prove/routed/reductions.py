@@ -1,0 +1,348 @@
+"""Divide a partial overlay into small ones, for a scan that reads every destination but only the brokers that relay.
+
+A broker *relays* if it is the next hop of a message for another broker.
+
+Find the required broker pairs whose delivery does not follow from another pair's delivery.
+
+The NuSMV export needs a specification only for these pairs. A proved path through a and then b covers the pair (a, b)
+only if a's own messages for b take the same path. Manually written tables need not have that property, so it is
+checked. The reverse direction is never assumed.
+
+Scan blocks of destinations for detours, failed hops and transient loops.
+
+The results are plain numeric arrays, so that worker processes can return them.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+from itertools import pairwise
+from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
+
+import numpy as np
+from numpy.typing import NDArray
+
+from momlint.base.errors import ReplayError
+from momlint.base.phrasing import arrow, phrase
+from momlint.model.routed.arrays import Finder, distinct
+from momlint.model.routed.blocks import DestinationBlock, LinkData, towards
+from momlint.model.routed.excerpt import SHOWN_LOOPS, LoopSummary
+from momlint.model.routed.form import NO_HOP, NO_ROW, Keys, Overlay, Packing, exact_costs, partial_table
+from momlint.model.routed.tables import NEVER, count_hops, usable_hops
+from momlint.prove.routed.graph.transients import LoopEntries, MixedLoops, closes, joined, loop_entries_in
+from momlint.prove.routed.next_hops.costs import Potentials, dead_base_entries
+from momlint.prove.routed.next_hops.routing import with_routes
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+
+#: The number of destinations of one subnetwork.
+_DESTINATIONS = 256
+
+#: The maximum number of 64-bit words in a temporary array.
+_BLOCK = 1 << 21
+
+#: ``longer`` finds delivering entries for destinations that have a detour. ``dead`` finds entries over failed hops.
+#: ``loops`` finds transient loops (`momlint.prove.routed.graph.transients`, phase ``back``).
+SweepKind: TypeAlias = Literal["longer", "dead", "loops"]
+
+
+class Subnetwork(NamedTuple):
+    """A partial `overlay` that routes a range of `dests`. `brokers` holds the original id of each broker, ascending."""
+
+    overlay: Overlay
+    dests: range
+    brokers: NDArray[np.int64]
+
+
+def may_relay(overlay: Overlay) -> NDArray[np.bool_]:
+    """Mark the brokers that may relay in some colour. No computed path crosses any other, whatever its ``transit``."""
+    forth = overlay.keys.pair(overlay.arc_tail, overlay.arc_head)
+    back = overlay.keys.pair(overlay.arc_head, overlay.arc_tail)
+    neighbours = np.bincount(overlay.keys.split_pair(distinct(np.concatenate((forth, back))))[0], minlength=overlay.n)
+    is_transit = np.ones(overlay.n, np.bool_) if overlay.transit is None else overlay.transit
+    relays: NDArray[np.bool_] = is_transit & (neighbours > 2)
+    relays[_best_connectors(overlay, is_transit & (neighbours == 2))] = True
+    dests = overlay.destinations
+    static_hops = overlay.base[dests][overlay.base_row[dests] != NO_ROW]
+    relays[static_hops[static_hops != NO_HOP]] = True
+    return relays & is_transit
+
+
+def _best_connectors(overlay: Overlay, is_connector: NDArray[np.bool_]) -> list[int]:
+    """Return those *connectors*, which have two neighbours, that may give the best path between the two.
+
+    The cheapest working connector wins, and then the lowest id. None can beat a better one that never fails.
+    """
+    costs = exact_costs(overlay.n, overlay.arc_cost).whole.tolist()
+    tails, heads = overlay.arc_tail.tolist(), overlay.arc_head.tolist()
+    link_may_fail = np.asarray(overlay.failed_link.any(axis=0))[overlay.arc_link].tolist()
+    broker_may_fail = np.asarray(overlay.failed_broker.any(axis=0)).tolist()
+    start = np.searchsorted(overlay.arc_tail, np.arange(overlay.n + 1)).tolist()
+    paths_between: dict[tuple[int, int], list[tuple[int, int, bool]]] = defaultdict(list)
+    for first in np.flatnonzero(is_connector[overlay.arc_head]).tolist():
+        broker = heads[first]
+        for second in range(start[broker], start[broker + 1]):
+            if tails[first] != heads[second]:
+                may_fail = broker_may_fail[broker] or link_may_fail[first] or link_may_fail[second]
+                paths_between[tails[first], heads[second]].append((costs[first] + costs[second], broker, may_fail))
+    best = []
+    for paths in paths_between.values():
+        for _, broker, may_fail in sorted(paths):
+            best.append(broker)
+            if not may_fail:
+                break
+    return best
+
+
+def subnetworks(overlay: Overlay, relays: NDArray[np.bool_]) -> Iterator[Subnetwork]:
+    """Yield a subnetwork for each block of destinations, with the entries of the `relays` and of static routes."""
+    routed = overlay.destinations
+    for first in range(0, overlay.n, _DESTINATIONS):
+        last = min(first + _DESTINATIONS, overlay.n)
+        rows = routed[(routed >= first) & (routed < last)]
+        is_kept = relays | (overlay.base_row[rows] != NO_ROW).any(axis=0)
+        is_kept[first:last] = True
+        brokers = np.flatnonzero(is_kept)
+        dests = range(*np.searchsorted(brokers, (first, last)).tolist())
+        part = replace(_restricted(overlay, brokers, rows), transit=relays[brokers])
+        yield Subnetwork(with_routes(part, dests, sources=dests), dests, brokers)
+
+
+def _restricted(overlay: Overlay, brokers: NDArray[np.int64], dests: NDArray[np.int64]) -> Overlay:
+    """Renumber some `brokers` in their order. Keep the links between them, and their entries for the routed `dests`."""
+    assert overlay.attached is not None
+    number = np.full(overlay.n + 1, NO_HOP, np.int32)  # The last value is for `NO_HOP`.
+    number[brokers] = np.arange(brokers.size)
+    arcs = np.flatnonzero((number[overlay.arc_tail] >= 0) & (number[overlay.arc_head] >= 0))
+    colour, dest, loc = overlay.keys.split(overlay.delta_key)
+    deltas = np.flatnonzero(np.isin(dest, dests) & (number[loc] >= 0))
+    routed, cells = np.isin(brokers, dests), np.ix_(dests, brokers)
+    return replace(
+        overlay,
+        n=brokers.size,
+        arc_tail=number[overlay.arc_tail[arcs]],
+        arc_head=number[overlay.arc_head[arcs]],
+        arc_cost=overlay.arc_cost[arcs],
+        arc_latency=overlay.arc_latency[arcs],
+        arc_link=overlay.arc_link[arcs],
+        base=partial_table(routed, number[overlay.base[cells]]),
+        base_row=partial_table(routed, overlay.base_row[cells]),
+        attached=partial_table(routed, overlay.attached[cells]),
+        routed=routed,
+        delta_key=Keys(brokers.size).pack(colour[deltas], number[dest[deltas]], number[loc[deltas]]),
+        delta_next=number[overlay.delta_next[deltas]],
+        delta_row=overlay.delta_row[deltas],
+        failed_broker=overlay.failed_broker[:, brokers],
+        pair_source=overlay.pair_source[:0],
+        pair_dest=overlay.pair_dest[:0],
+    )
+
+
+def few_relays(overlay: Overlay) -> NDArray[np.bool_] | None:
+    """Return `may_relay` if subnetworks pay. Each of them repeats the relays, so these must be few."""
+    relays = may_relay(overlay)
+    return relays if 2 * np.count_nonzero(relays) < overlay.n else None
+
+
+def super_paths(overlay: Overlay, colour: int = 0) -> NDArray[np.bool_]:
+    """Mark the *super-paths*: the required pairs whose path is not part of another required pair's path (bool[P]).
+
+    Another pair (s, d) *covers* the pair (a, b) if three conditions hold. The message from s arrives at d. It passes a
+    and then b. Between them, it takes the same path as a message from a to b. A proof for the super-paths is therefore
+    a proof for all pairs. A pair whose message does not arrive is always a super-path.
+
+    For example, take the line 1 – 2 – 3, plus a link 1 – 3 that only broker 1's entry for 2 uses::
+
+        pair    path         covered by
+        1 → 3   1, 2, 3      none: a super-path
+        2 → 3   2, 3         1 → 3, which passes 2 and then 3
+        1 → 2   1, 3, 2      none: 1 → 3 passes 1 and then 2, but not by way of 3; a super-path
+        3 → 2   3, 2         1 → 2
+    """
+    if not overlay.pair_source.size:
+        return np.ones(0, bool)
+    source, dest = overlay.pair_source, overlay.pair_dest
+    walks = _Walks(overlay, colour)
+    covered = np.zeros((overlay.n, walks.words), np.uint64)  # row a, bit b
+    columns = distinct(dest)
+    step = max(1, _BLOCK // (overlay.n * walks.words))
+    for first in range(0, columns.size, step):
+        block = columns[first : first + step]
+        passed, further = walks.passed(block, source, dest)
+        agree = walks.agreeing(block)
+        # A path from further upstream covers all matching pairs. A pair's own path does not cover the pair itself.
+        row, at = np.nonzero(further)
+        np.bitwise_or.at(covered, at, agree[row, at])
+        row, at = np.nonzero(passed & ~further)
+        np.bitwise_or.at(covered, at, agree[row, at] & ~walks.single[block[row]])
+    # Read bit `dest` of each source's bit set.
+    pair_bit = covered[source, dest >> 6] >> (dest & 63).astype(np.uint64)
+    return np.asarray(pair_bit & np.uint64(1) == 0)
+
+
+class _Walks:
+    """The message paths of one colour. Sets of brokers are bit sets of `words` 64-bit words."""
+
+    def __init__(self, overlay: Overlay, colour: int) -> None:
+        n = self.n = overlay.n
+        self.usable = usable_hops(overlay, colour)
+        self.hops = count_hops(self.usable, np.arange(n))
+        # Bit b of same[hop_of[d, loc]] is set if loc has the same next hop for b and d. Only used hops are stored.
+        dest, loc = np.nonzero(self.usable != NO_HOP)
+        used, which = np.unique(overlay.keys.pair(loc, self.usable[dest, loc]), return_inverse=True)
+        self.same = _bits(used.size, n, which, dest)
+        self.hop_of = np.full((n, n), -1, np.int32)
+        self.hop_of[dest, loc] = which
+        #: Row b is the bit set that contains only b.
+        self.single = _bits(n, n, np.arange(n), np.arange(n))
+        self.words = self.same.shape[1]
+
+    def passed(
+        self, block: NDArray[np.int32], source: NDArray[np.int32], dest: NDArray[np.int32]
+    ) -> tuple[NDArray[np.bool_], NDArray[np.bool_]]:
+        """Mark the brokers that required messages visit on their way to a block of destinations.
+
+        Only delivered messages count. The result is two bool[block, N] masks: with and without the sources.
+        """
+        chosen = np.zeros(self.n, bool)
+        chosen[block] = True
+        asked = chosen[dest]
+        row, start = np.searchsorted(block, dest[asked]), source[asked]
+        arrives = self.hops[block][row, start] != NEVER
+        passed = np.zeros((block.size, self.n), bool)
+        passed[row[arrives], start[arrives]] = True
+        further = np.zeros_like(passed)
+        for row, at in reversed(self._by_hops(block)):
+            coming = passed[row, at]
+            onward = self.usable[block[row[coming]], at[coming]]
+            passed[row[coming], onward] = True
+            further[row[coming], onward] = True
+        return passed, further
+
+    def agreeing(self, block: NDArray[np.int32]) -> NDArray[np.uint64]:
+        """Return the brokers on each path that a message addressed to them would reach by the same hops.
+
+        The result has one bit set per destination in the block and source ([block, N]).
+        """
+        agree = np.zeros((block.size, self.n, self.words), np.uint64)
+        for row, at in self._by_hops(block):
+            onward = self.usable[block[row], at]
+            agree[row, at] = (agree[row, onward] | self.single[onward]) & self.same[self.hop_of[block[row], at]]
+        return agree
+
+    def _by_hops(self, block: NDArray[np.int32]) -> list[tuple[NDArray[np.int64], NDArray[np.int64]]]:
+        """Group the routing entries that deliver by their hop count, nearest first.
+
+        Each entry is (index in `block`, broker).
+        """
+        count = self.hops[block].ravel()
+        order = np.argsort(count, kind="stable").astype(np.int64)
+        levels = np.searchsorted(count[order], np.arange(1, int(count.max()) + 2))
+        place = Packing(self.n)
+        return [place.split(order[first:last]) for first, last in pairwise(levels.tolist())]
+
+
+def _bits(rows: int, width: int, row: NDArray[np.integer], bit: NDArray[np.integer]) -> NDArray[np.uint64]:
+    """Build a bit matrix (uint64[rows, words]) with the given (row, bit) positions set."""
+    words = max(1, -(-width // 64))
+    dense = np.zeros((rows, words * 64), bool)
+    dense[row, bit] = True
+    return np.packbits(dense, axis=1, bitorder="little").view(np.uint64)
+
+
+@dataclass(frozen=True, slots=True)
+class SweepResult:
+    """The routing entries found by scanning one block of destinations.
+
+    ``longer`` fills only `key`, sorted. ``dead`` fills `key` and `row`, base entries first. ``loops`` fills the sorted
+    `key` and the successor indices `before` and `after` (-1 for none). `undecided` gives the reason if the scan did not
+    finish.
+    """
+
+    key: NDArray[np.int64]
+    row: NDArray[np.int32]
+    before: NDArray[np.int32]
+    after: NDArray[np.int32]
+    undecided: str | None = None
+
+
+def undecided_sweep(reason: str) -> SweepResult:
+    """Return an empty, undecided result for a block that could not be scanned."""
+    none = np.zeros(0, np.int32)
+    return SweepResult(np.zeros(0, np.int64), none, none, none, reason)
+
+
+def sweep(kind: SweepKind, overlay: Overlay, block: DestinationBlock, network: LinkData) -> SweepResult:
+    """Scan the destinations in `block` for the given kind of fault."""
+    none = np.zeros(0, np.int32)
+    if kind == "longer":
+        return SweepResult(_longer(overlay, block, network), none, none, none)
+    if kind == "dead":
+        return SweepResult(*_dead(overlay, block, network), none, none)
+    loop_entries = loop_entries_in(overlay, block, network)
+    return SweepResult(
+        overlay.keys.in_column(loop_entries.group, loop_entries.loc), none, loop_entries.before, loop_entries.after
+    )
+
+
+def loops_of(overlay: Overlay, parts: Sequence[SweepResult]) -> MixedLoops:
+    """Merge the per-block results of a transient loop scan."""
+    return joined(overlay, [_left_of(overlay, part) for part in parts])
+
+
+def summary_of(loops: MixedLoops, name: Callable[[int], str], brokers: NDArray[np.int64] | None = None) -> LoopSummary:
+    """Summarise the loops by colour. `name` names a broker in an error.
+
+    `brokers` holds the original ids, if the loops are those of a subnetwork.
+    """
+    colours, first, counts = np.unique(loops.colour, return_index=True, return_counts=True)
+    cycles = tuple(replayed(loops, index, name, brokers) for index in first[:SHOWN_LOOPS].tolist())
+    dests = loops.dest[first].astype(np.int64) if brokers is None else brokers[loops.dest[first]]
+    return LoopSummary(colours.astype(np.int64), dests, counts, cycles)
+
+
+def replayed(
+    loops: MixedLoops, index: int, name: Callable[[int], str], brokers: NDArray[np.int64] | None = None
+) -> tuple[int, ...]:
+    """Return the brokers on cycle `index`. Raise `ReplayError` if a hop matches neither routing table."""
+    cycle = loops.cycle(index)
+    is_closed = closes(loops.overlay, loops, index, cycle)
+    if brokers is not None:
+        cycle = tuple(brokers[list(cycle)].tolist())
+    if not is_closed:
+        raise ReplayError(phrase("transient-loop-not-replayed", walk=arrow([*map(name, cycle)])))
+    return cycle
+
+
+def _left_of(overlay: Overlay, part: SweepResult) -> LoopEntries:
+    group, loc = overlay.keys.column_and_loc(part.key)
+    return LoopEntries(group, loc.astype(np.int32), part.before, part.after)
+
+
+def _longer(overlay: Overlay, block: DestinationBlock, network: LinkData) -> NDArray[np.int64]:
+    """Return the delivering entries of every (colour, destination) in which some entry has a cheaper next hop."""
+    potentials = Potentials.of(overlay, block, network)
+    columns = distinct(overlay.keys.column_of(potentials.improvable))
+    if not columns.size:
+        return columns
+    arrives = np.asarray(potentials.value < potentials.costs.infinite, bool)
+    entries: NDArray[np.int64] = potentials.key[Finder(columns).has(overlay.keys.column_of(potentials.key)) & arrives]
+    return entries
+
+
+def _dead(overlay: Overlay, block: DestinationBlock, network: LinkData) -> tuple[NDArray[np.int64], NDArray[np.int32]]:
+    """Return the keys and route indices of the entries whose hop has failed: base entries first, then deltas."""
+    keys, part, hops = overlay.keys, towards(overlay, block), network.hops
+    base = dead_base_entries(overlay, block, network)
+    base = base[~Finder(part.delta_key).has(base)]
+    colour, _, loc = keys.split(part.delta_key)
+    hop = part.delta_next
+    number = np.where((hop == NO_HOP) | (hop == loc), -1, hops.index[loc, np.maximum(hop, 0)])
+    known = np.flatnonzero((number >= 0) & (part.delta_row != NO_ROW))
+    dead = known[network.is_dead(colour[known], number[known])]
+    rows = overlay.base_row.reshape(-1)[keys.cell_of(base)]
+    return np.concatenate((base, part.delta_key[dead])), np.concatenate((rows, part.delta_row[dead]))

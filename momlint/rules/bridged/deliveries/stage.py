@@ -1,0 +1,412 @@
+"""The two stages that find the keys which check nothing, although their author expects them to.
+
+    brokers: [a]
+    topics:
+      orders: {publishers: [a], subscribers: [a], durable: true}
+
+    >>> idle = check_idle_keys(context, deliveries, earlier)
+    >>> [draft.code for draft in idle.drafts]  # No outage concerns a route within one broker.
+    ['MOM205']
+
+These keys are valid, and would have an effect if the file had a link, a cluster or a failure on their routes. An idle
+``durable`` gets a finding, since it is a requirement. The verdict lists an idle ``tolerate`` or ``replicas`` as not
+covered. `check_mistyped_keys` reports a ``never`` that holds only because its key has a typing error (MOM834).
+
+The stage that checks the required deliveries in normal operation.
+
+    brokers: [a, b]
+    links: [{from: a, to: b, topics: [stock]}]
+    topics:
+      stock: {publishers: [a], subscribers: [b]}
+      orders: {publishers: [a], subscribers: [b]}
+
+    >>> deliveries = check_deliveries(context)
+    >>> [draft.code for draft in deliveries.drafts]  # The filter drops `orders`.
+    ['MOM803']
+    >>> sorted(deliveries.verdict.violated), deliveries.required_routes
+    (['orders'], 2)
+
+One search decides the entries of ``topics``. It finds undelivered messages (MOM803), forbidden ones (MOM819) and
+exceeded budgets. Another compares the lists ``subscriptions`` and ``publications``. The stage then reports single
+points of failure (MOM501), budgets that cannot fail (MOM603) and doubtful requirements (MOM839).
+
+Reports the subscriptions that get nothing, the expected topics that are lost, and the unreceived publications.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Final
+
+from momlint.base.clock import with_timer_paused
+from momlint.base.phrasing import phrase
+from momlint.findings import Affected, Draft
+from momlint.findings.settings import Acknowledgement
+from momlint.findings.verdict import Limit
+from momlint.model.topology.membership import declared_members
+from momlint.model.topology.resolved import Topic
+from momlint.model.topology.service_levels import has_service_levels, service_levels
+from momlint.model.topology.short_forms.empty_entries import empty_requirement
+from momlint.model.topology.written_entries import topic_label
+from momlint.prove.bridged.deliveries.judge import check_requirements, missing_in_some_way
+from momlint.prove.bridged.deliveries.violations import DeliveryVerdict, Lost
+from momlint.prove.bridged.failures.survival import Survival
+from momlint.prove.bridged.loops.search import Outcomes
+from momlint.prove.conclusions import (
+    ALL_ENTRIES,
+    Assumed,
+    Checked,
+    Conclusion,
+    Conclusions,
+    Disagreement,
+    EntryClients,
+    EntryState,
+    Settled,
+    SharedRoutes,
+    StageValue,
+    Unanswered,
+    Unchecked,
+    Undecided,
+    Violated,
+)
+from momlint.rules.bridged.context import BridgedContext, hints
+from momlint.rules.bridged.deliveries import undelivered
+from momlint.rules.bridged.deliveries.requirements import requirement_drafts
+from momlint.rules.bridged.deliveries.undelivered import unreceived_publications
+
+if TYPE_CHECKING:
+    from momlint.prove.bridged.failures.levels import LevelSearch
+
+
+UNFINISHED: Final = "the search did not follow all published messages"
+
+
+def check_mistyped_keys(context: BridgedContext, earlier: Conclusions) -> Conclusions:
+    """Look for a typing error in the key of each entry whose ``never`` is not violated."""
+    forbidding = [topic for topic in context.topology.topics if topic.forbids and topic.publishers]
+    ledger = earlier.ledger_for_search()
+    holding = [topic for topic in forbidding if not ledger.violates(topic.name, "MOM819")]
+    if all(topic.name in context.outcomes.skipped_keys for topic in holding):
+        return Conclusions()
+    from momlint.rules.bridged.deliveries.keys import mistyped_keys
+
+    return context.finish(hints(lambda: mistyped_keys(context.outcomes.net, holding), context.seconds))
+
+
+def check_idle_keys(context: BridgedContext, deliveries: Deliveries, earlier: Conclusions) -> Conclusions:
+    """Find the uses of ``durable``, ``tolerate`` and ``replicas`` that no earlier stage has needed."""
+    if deliveries.verdict is None:
+        return Conclusions()
+    limits = () if context.request.is_trial else _limits(context, earlier)
+    return Conclusions(limits, _findings(context, earlier))
+
+
+def _limits(context: BridgedContext, earlier: Conclusions) -> Iterator[Limit]:
+    for name, subjects in {"idle-tolerate": _tolerate(context, earlier), "idle-replicas": _replicas(context)}.items():
+        if distinct := tuple(dict.fromkeys(subjects)):
+            yield Limit(name, distinct)
+
+
+def _findings(context: BridgedContext, earlier: Conclusions) -> Iterator[Draft]:
+    """Yield a finding for each written entry whose ``durable`` no check has used."""
+    violated = earlier.ledger_for_search().violated
+    by_place: dict[object, list[Topic]] = {}
+    for topic in _durable(context, earlier):
+        if topic.name not in violated:  # Otherwise another finding says what to do.
+            by_place.setdefault(context.where(topic.durable_place), []).append(topic)
+    for topics in by_place.values():
+        help_ = "add `max_outage: 1h` to check the outage of a subscriber"
+        if context.topology.clusters and not context.topology.may_lose_brokers:
+            help_ += ", or `tolerate: {brokers: 1}` to check the loss of a replica"
+        help_ += "; or remove `durable`"
+        draft = empty_requirement(topics[0].durable_place.key, "durable", phrase("durable-without-outage"), help_)
+        yield replace(draft, affected=Affected(tuple(topic.name for topic in topics)))
+
+
+def _tolerate(context: BridgedContext, earlier: Conclusions) -> Iterator[str]:
+    """Yield the keys of ``tolerate`` whose failures concern no route."""
+    has_durable_routes = any(checked.durable_routes for checked in earlier.of(Checked))
+    for tolerate, _, _ in service_levels(context.topology):
+        if tolerate is not None and tolerate.links and not context.topology.links:
+            yield "links"
+        if tolerate is not None and tolerate.restarts and not (has_durable_routes or context.restarting_keys):
+            yield "restarts"
+
+
+def _durable(context: BridgedContext, earlier: Conclusions) -> Iterator[Topic]:
+    """Yield the durable entries that meet no link, no restart, no failure of a replica and no standby."""
+    topology = context.topology
+    used = {key for claim in earlier.of(Acknowledgement) for key in claim.topics}.union(context.restarting_keys)
+    # `failure_premises` checks the replicas of these sessions.
+    with_replicas = {
+        node for cluster in topology.clusters if cluster.sessions == "replicated" for node in cluster.nodes
+    }
+    for topic in topology.topics:
+        if topic.durable and not topic.max_outage and topic.name not in used and _stays_at_its_broker(topic):
+            is_replicated = topology.may_lose_brokers and topology.brokers[topic.publishers[0]].id in with_replicas
+            if not (is_replicated or topic.publishers[0] in topology.takeover_places):
+                yield topic
+
+
+def _stays_at_its_broker(topic: Topic) -> bool:
+    has_more = topic.queues or topic.clients or topic.arrives_as or topic.placement
+    return len(topic.publishers) == 1 and topic.publishers == topic.subscribers and not has_more
+
+
+def _replicas(context: BridgedContext) -> Iterator[str]:
+    """Yield the entries with ``replicas`` whose messages meet no declared cluster."""
+    topology = context.topology
+    clusters = declared_members(topology).keys()
+    if not clusters:
+        return
+    outside = []
+    for requirement in context.outcomes.listed.required:
+        topic = requirement.topic
+        if topic.replicas and not topic.placement and clusters.isdisjoint((*topic.publishers, *topic.subscribers)):
+            outside.append(requirement)
+    if outside:
+        from momlint.prove.bridged.stores.routes import RouteFinder
+
+        finder = RouteFinder(context.outcomes.net)
+        for ends in finder.ends(outside):
+            is_shared = ends.requirement.topic.name in topology.sharing
+            if not (is_shared or any(finder.all_stores(ends))):
+                yield ends.requirement.label
+
+
+@dataclass(frozen=True)
+class Deliveries:
+    """What happens to the required messages in normal operation."""
+
+    conclusions: Conclusions
+    #: The violations of the entries of ``topics``, or None if their search did not finish.
+    verdict: DeliveryVerdict | None
+    #: The findings about the entries and the lists. A failure that has the same cause gets no second finding.
+    drafts: Sequence[Draft] = ()
+
+    @property
+    def required_routes(self) -> int:
+        """Return the number of required routes that were checked."""
+        return sum(checked.required_routes for checked in self.conclusions.of(Checked))
+
+
+def check_deliveries(context: BridgedContext) -> Deliveries:
+    """Check the requirements and the two lists, and then the rules that build on their results."""
+    outcomes, topology = context.outcomes, context.topology
+    conclusions = Conclusions()
+    if not outcomes.finished and context.has_scenarios:
+        conclusions += [Undecided(UNFINISHED, ALL_ENTRIES)]
+
+    search = search_requirements(context)
+    reported = context.collect(phrase("requirement-check"), report_requirements(context, search), ALL_ENTRIES)
+    verdict, drafts = search.verdict, reported.drafts
+    conclusions += search.conclusions + context.finish(reported)
+
+    if any(stream.exposures for stream in topology.streams.values()):
+        conclusions += context.run(phrase("requirement-check"), _stream_leaks(context, conclusions), ALL_ENTRIES)
+    if outcomes.finished:
+        subscribing = [topic.name for topic in topology.topics if not topic.publishers]
+        of_lists = context.collect(phrase("delivery-check"), list_findings(outcomes, verdict, drafts), subscribing)
+        drafts = drafts + of_lists.drafts
+        conclusions += context.finish(of_lists)
+    conclusions += [missed_messages(drafts)]
+
+    has_routes = any(checked.required_routes for checked in reported.of(Checked))
+    if outcomes.net.has_choices and outcomes.net.forks.has_fallback and (has_routes or outcomes.net.wanted):
+        conclusions += [Assumed({"idle-fallbacks"})]
+    if outcomes.finished and context.request.selects("MOM501"):
+        conclusions += context.run(phrase("single-failure-check"), _single_points(context, verdict))
+    if timed := [topic.name for topic in topology.topics if topic.has_latency_budget]:
+        latencies = context.in_levels(_latencies, is_listed=verdict is not None)
+        conclusions += context.run(phrase("requirement-check"), latencies, timed)
+    conclusions += _doubts(context, drafts)
+    return Deliveries(conclusions, verdict, drafts)
+
+
+def skipped_requirements(context: BridgedContext) -> Unchecked:
+    """Return the state of the entries that the caller does not need."""
+    return Unchecked("the run left out this requirement", context.outcomes.skipped_keys)
+
+
+def missed_messages(drafts: Iterable[Draft]) -> Checked:
+    """Return whether some findings about normal operation say that a subscriber misses a message."""
+    return Checked(has_missed_message=any(draft.code == "MOM803" for draft in drafts))
+
+
+# The entries of `topics`
+
+
+@dataclass(frozen=True)
+class RequirementSearch:
+    """The search of the requirements, before its violations become findings."""
+
+    conclusions: Conclusions
+    #: The violations. If the search did not finish, these are the ones that it had found.
+    found: DeliveryVerdict
+    is_complete: bool
+
+    @property
+    def verdict(self) -> DeliveryVerdict | None:
+        """Return all violations, or None if the search did not finish."""
+        return self.found if self.is_complete else None
+
+
+@dataclass(frozen=True)
+class _Finished(StageValue):
+    verdict: DeliveryVerdict
+
+
+def search_requirements(context: BridgedContext) -> RequirementSearch:
+    """Follow each required route in normal operation, under the time limit."""
+    so_far = DeliveryVerdict(context.outcomes.net)
+
+    def search() -> Iterator[Conclusion]:
+        outcomes, too_large = context.outcomes, phrase("search-too-large")
+        yield from _listing(context)
+        survival = Survival(outcomes, outcomes.pruner, DeliveryVerdict(outcomes.net), ())
+        verdict = survival.normally(into=so_far)
+        yield from survival.ledger.states()
+        yield from (Unanswered(phrase("requirement-key-check", key=key), too_large) for key in survival.undecided)
+        yield Undecided(too_large, survival.undecided)
+        yield _Finished(verdict)
+
+    conclusions = context.collect(phrase("requirement-check"), search(), ALL_ENTRIES)
+    if finished := conclusions.of(_Finished):
+        return RequirementSearch(conclusions, finished[0].verdict, is_complete=True)
+    return RequirementSearch(conclusions, so_far, is_complete=False)
+
+
+def _listing(context: BridgedContext) -> Iterator[Conclusion]:
+    """Yield what follows from the list of requirements alone."""
+    listed = context.outcomes.listed
+    yield SharedRoutes(listed.parts, listed.routes, listed.heard)
+    for topic in listed.yielding:
+        yield Limit("never-yields", (topic_label(context.loaded.origins.written(topic.place), topic.name),))
+    if listed.is_partial:
+        yield Unanswered(phrase("delivery-check"), phrase("search-too-large"))
+        yield Undecided(phrase("search-too-large"), ALL_ENTRIES)
+
+
+def report_requirements(context: BridgedContext, search: RequirementSearch) -> Iterator[Conclusion]:
+    """Yield the findings for the violations of a search, unless the engines disagree."""
+    if search.conclusions.of(Disagreement):
+        return
+    drafts = with_timer_paused(lambda: [*requirement_drafts(search.found)])
+    if search.is_complete:
+        yield Checked(required_routes=sum(map(search.conclusions.ledger().routes_of, context.topology.topics)))
+    else:
+        # A search states its violations only when it finishes.
+        yield from (Violated(draft.code, draft.affected.topics) for draft in drafts if draft.affected)
+    yield from drafts
+
+
+def _stream_leaks(context: BridgedContext, earlier: Conclusions) -> Iterator[Conclusion]:
+    """Yield the forbidden subjects that a stream delivers, for the entries that do not violate ``never`` already."""
+    from momlint.rules.bridged.deliveries.never import stream_leaks
+
+    ledger = earlier.ledger()
+    forbidding = (requirement for requirement in context.outcomes.listed.required if requirement.never)
+    holding = [requirement for requirement in forbidding if not ledger.violates(requirement.topic.name, "MOM819")]
+    yield from stream_leaks(context.outcomes.net, holding)
+
+
+# The rules that build on those results
+
+
+def _single_points(context: BridgedContext, verdict: DeliveryVerdict | None) -> Iterator[Conclusion]:
+    """Yield the brokers and links whose failure alone loses a required message."""
+    from momlint.rules.bridged.failures.lost_routes import single_points
+
+    if verdict is None:
+        return
+    if has_service_levels(context.topology):
+        yield from context.in_levels(lambda level: single_points(level.outcomes, verdict), is_listed=True)
+    else:
+        yield from single_points(context.outcomes, verdict)  # The findings before a time limit stay.
+
+
+def _latencies(level: LevelSearch) -> Iterator[Conclusion]:
+    """Yield the slowest route of a service level, and its latency budgets that cannot fail."""
+    from momlint.rules.bridged.deliveries.requirements import summarise_latencies
+
+    summary = summarise_latencies(level.outcomes.net, level.outcomes.listed.required)
+    yield Checked(slowest_ms=summary.slowest_ms)
+    yield Assumed(summary.assumed)
+    yield from summary.drafts
+
+
+def _doubts(context: BridgedContext, reported: Sequence[Draft]) -> Iterator[Conclusion]:
+    """Yield the requirements that may not hold in practice, such as one whose client names other topics."""
+    if not context.topology.topics:
+        return
+    yield from context.run(phrase("key-check"), _impossible_keys(context), ALL_ENTRIES)
+    if context.outcomes.net.has_demand_links:
+        from momlint.rules.bridged.deliveries.lone_subscribers import lone_subscribers
+
+        alone = lone_subscribers(context.outcomes, context.loaded, reported)
+        yield from context.run(phrase("lone-subscriber-check"), alone, ALL_ENTRIES)
+    if context.with_clients:
+        yield from context.run(phrase("client-check"), required_clients_of(context), context.with_clients.keys())
+
+
+def _impossible_keys(context: BridgedContext) -> Iterator[Draft]:
+    from momlint.rules.bridged.deliveries.keys import impossible_keys
+
+    yield from impossible_keys(context.outcomes.net)
+
+
+def required_clients_of(context: BridgedContext) -> Iterator[Conclusion]:
+    """Yield what the proof assumes of the required clients, and the doubts that their settings raise."""
+    from momlint.model.bridged.clients import ClientLinks
+    from momlint.rules.bridged.deliveries.clients import required_clients, settled_by_clients
+    from momlint.rules.bridged.deliveries.keys import ClientDoubts
+
+    links = ClientLinks(context.outcomes.net)
+    doubts = ClientDoubts(context.outcomes.net, links)
+    yield Settled(settled_by_clients(context.topology))
+    for key, topic in context.with_clients.items():
+        yield EntryClients(key, required_clients(topic, context.topology, links.names))
+        yield from doubts.of(topic)
+
+
+def list_findings(
+    outcomes: Outcomes, normal: DeliveryVerdict | None, reported: Sequence[Draft]
+) -> Iterator[Draft | EntryState]:
+    """Yield the states of the entries, and then the findings. Raises `TooLarge` or `ReplayError`.
+
+    `normal` is the verdict on the requirements, or None if they are undecided. `reported` holds its findings.
+    """
+    if normal is None and not outcomes.net.publishes_anything:
+        return
+    # An entry whose publishers are all unknown has that finding, and only looks like a subscription.
+    unread = {topic.name for topic in outcomes.net.topology.topics if topic.incomplete and not topic.publishers}
+    idle = [message for message in missing_in_some_way(outcomes) if message.need.entry not in unread]
+    drafts, lost = [*undelivered.report(outcomes, idle)], [] if normal is None else [*normal.lost]
+    if expected := outcomes.listed.expected:
+        # A loop that keeps renaming a topic has its own error, and may leave the expected topics undecided.
+        undecided: list[str] | None = [] if any(outcome.growth for _, outcome in outcomes.analysed) else None
+        verdict = check_requirements(outcomes.net, outcomes.cross_check, requirements=expected, undecided=undecided)
+        lost += verdict.lost
+        idle_ends = {(message.need.broker, message.need.place) for message in idle}
+        # A topic that arrives under some choices is required, so it has an error already.
+        parts = [loss for loss in verdict.lost if loss.diversion is None and loss.subscriber[:2] not in idle_ends]
+        drafts += _warnings(verdict, parts, reported)
+        # An entry does not hold, even if another finding stands for its warning.
+        entries = {loss.requirement.entry for loss in parts if loss.requirement.entry}
+        yield Unchecked("a part of a publication does not arrive", entries)
+    drafts += unreceived_publications(outcomes, lost)
+    yield Violated("MOM803", [message.need.entry for message in idle if message.need.entry])
+    yield from drafts
+
+
+def _warnings(verdict: DeliveryVerdict, lost: list[Lost], reported: Sequence[Draft]) -> list[Draft]:
+    """Return a MOM803 warning for each part of a publication that misses a subscription, unless it has an error."""
+    places = {draft.place for draft in reported if draft.code == "MOM803"}
+    warnings = []
+    for draft in requirement_drafts(replace(verdict, lost=lost)):
+        if draft.place not in places:
+            message = phrase("part-undelivered", message=draft.message)
+            help_ = f"{draft.help}; if `{draft.data['source']}` does not publish this topic, narrow its publication"
+            warnings.append(replace(draft, message=message, help=help_, warned=True))
+    return warnings

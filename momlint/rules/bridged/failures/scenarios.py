@@ -1,0 +1,562 @@
+"""Runs the checks of a bridged topology under failures.
+
+There are three kinds: the named failure scenarios (colours), the combinations of failures that ``tolerate`` specifies,
+and the move of a single link to a standby address. `Survival` checks delivery, and `Failovers` finds new loops and
+duplicates. Workers may preview the colours and the tolerated failures in parallel (see `previews`).
+"""
+
+from __future__ import annotations
+
+import time
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator, Sequence, Set
+from dataclasses import replace
+from functools import partial
+from itertools import islice
+from typing import Protocol
+
+from momlint.base.clock import limited, with_timer_paused
+from momlint.base.errors import ReplayError, TooLarge
+from momlint.base.phrasing import phrase
+from momlint.findings import Draft
+from momlint.findings.verdict import Property, Trusted
+from momlint.model.bridged.form import BridgedNetwork
+from momlint.model.bridged.limits import TIMED_OUT, is_at_limit
+from momlint.model.bridged.requirements import Requirement
+from momlint.model.bridged.scenarios import (
+    MAX_FAILURES,
+    FailureUnit,
+    Scenario,
+    changing_network,
+    colours_of,
+    is_tolerated,
+    movable_brokers,
+    tolerance_of,
+)
+from momlint.model.topology.membership import has_members_or_zones
+from momlint.model.topology.resolved import Tolerate
+from momlint.prove.bridged.deliveries.violations import DeliveryVerdict
+from momlint.prove.bridged.failures.colours import Bases, FaultPreview, ScenarioPreview, counting_apart
+from momlint.prove.bridged.failures.goals import ViolationGoal, Violations, violations_of
+from momlint.prove.bridged.failures.screening import ScreeningSpread, SuspectCriteria, are_cheaper_to_replay
+from momlint.prove.bridged.failures.single_failures import NormalDeliveries, Shortcuts
+from momlint.prove.bridged.failures.survival import Survival
+from momlint.prove.bridged.failures.suspects import LOSS_CODES, Suspects, TwinFailures, are_few
+from momlint.prove.bridged.graph.known_faults import Faults
+from momlint.prove.bridged.loops.search import Outcomes
+from momlint.prove.bridged.reductions.regions import Pruner
+from momlint.prove.conclusions import ALL_ENTRIES, AllEntries, Ledger
+from momlint.rules.bridged.failures.failover import Failovers, standby_leaks
+from momlint.rules.bridged.failures.lost_routes import of_twins
+
+#: The most tolerated failures in one job. A finding can make the later ones needless.
+_MAX_PREVIEWS = 128
+
+
+class ColourSpread(ScreeningSpread, Protocol):
+    """Distributes colours and tolerated failures over workers."""
+
+    def colours(self, failures: Failures, first: int, seconds: float) -> Sequence[ScenarioPreview | None] | None:
+        """Preview `Failures.pending` from number `first`, in about `seconds`. Return None to check them locally."""
+        ...
+
+
+class Failures:
+    """The checks of one topology. Each adds its findings to `drafts`, which keeps them if a limit ends the check."""
+
+    def __init__(
+        self,
+        outcomes: Outcomes,
+        verdict: DeliveryVerdict | None,
+        reported: Iterable[Draft],
+        known: Faults,
+        topology: int,
+        ledger: Ledger,
+        *,
+        finds_faults: bool = True,
+        is_screened: bool = False,
+    ) -> None:
+        """Start from the results for normal operation, which `Survival` and `Failovers` describe.
+
+        Without `finds_faults`, another search covers the loops and duplicates of these failures. If the level
+        `is_screened`, the solver has ruled out that a tolerated failure violates a requirement.
+        """
+        self._finds_faults = finds_faults
+        self._is_screened = is_screened
+        self.drafts: list[Draft] = []
+        #: The colours in which something fails.
+        self.colours = [scenario for scenario in colours_of(outcomes.net) if scenario.failed]
+        #: The keys of the requirements that the latest check has not finished with.
+        self.open_keys: Set[str] | AllEntries = ALL_ENTRIES
+        self._pending: Sequence[Scenario] | Callable[[], Sequence[Scenario]] = ()
+        self.timeout = outcomes.timeout
+        self._outcomes = outcomes
+        self._net = outcomes.net
+        self._pruner = outcomes.pruner
+        self._failovers = Failovers(outcomes, self._pruner, known, topology)
+        self._survival = Survival(outcomes, self._pruner, verdict, reported, ledger)
+        self._bases = Bases(outcomes, self.colours, self._survival, self._failovers)
+        #: The failures of the colours that were checked without disconnecting a route.
+        self._decided: set[object] = set()
+        #: The requirements that the search of the tolerated failures must decide.
+        self._open_requirements = self._survival.requirements
+
+    @property
+    def pending(self) -> Sequence[Scenario]:
+        """Return the colours or tolerated failures that workers may preview. A solver lists its suspects on demand."""
+        if callable(self._pending):
+            self._pending = self._pending()
+        return self._pending
+
+    @property
+    def scenarios(self) -> int:
+        """Return the number of failure scenarios."""
+        return tolerance_of(self._net).failures + sum(not is_tolerated(scenario) for scenario in self.colours)
+
+    def checks(
+        self, spread: ColourSpread | None, fails_run: Callable[[Draft], bool]
+    ) -> Iterator[tuple[str, Callable[[], bool]]]:
+        """Yield each check that the requirements need, with its name. A check raises `TooLarge` or `ReplayError`.
+
+        The colours are checked here until their speed shows that `spread` is worthwhile.
+        """
+        self._bases.screen(self._known_faults, spread)
+        started = time.process_time()
+        previews: dict[int, ScenarioPreview | None] = {}
+        self._pending = self.colours
+        for number, scenario in enumerate(self.colours):
+            assert scenario.colour is not None
+            if spread is not None and number and not previews:
+                seconds = (time.process_time() - started) / number * (len(self.colours) - number)
+                previews = self._previews(spread, number, seconds)
+            subject = phrase("colour-check", colour=scenario.colour.name)
+            yield subject, partial(self._colour, subject, scenario, previews.get(number))
+        if self._net.topology.tolerate is not None:
+            yield phrase("tolerance-check"), partial(self._tolerated, spread, fails_run)
+
+    def _previews(self, spread: ColourSpread, first: int, seconds: float) -> dict[int, ScenarioPreview | None]:
+        """Return the previews of `pending` from number `first`, or none if workers are not worthwhile."""
+        results = with_timer_paused(partial(spread.colours, self, first, seconds)) or ()
+        return dict(enumerate(results, first))
+
+    def preview(self, number: int, seconds: float) -> ScenarioPreview | None:
+        """Check one of `pending` on a worker within `seconds`. Return None if the caller must check it."""
+        survival, failovers = self._survival, self._failovers
+        # Save what the check changes and restore it afterwards, so that one preview does not affect the next.
+        causes, known, ledger, shared = survival.causes, failovers.known, survival.ledger, survival.shared
+        survival.ledger = Ledger()
+        survival.undecided.clear()
+        limits = self._outcomes.limits
+        self._outcomes.limits = limits.copy()
+        try:
+            preview = limited(seconds, partial(self._preview, replace(self.pending[number])))
+        except (TooLarge, ReplayError):
+            preview = None  # The caller gets the same error, and reports it.
+        survival.causes, failovers.known, survival.ledger = causes, known, ledger
+        has_timeout, self._outcomes.limits = self._outcomes.limits.timeouts > limits.timeouts, limits
+        # The queries of a result that the scenarios share count once, so the caller must compute it too.
+        return None if has_timeout or survival.undecided or survival.shared != shared else preview
+
+    def _preview(self, scenario: Scenario) -> ScenarioPreview:
+        survival, known = self._survival, self.known
+        with counting_apart(self._outcomes) as queries:
+            drafts = self._bases.faults(scenario) if self._finds_faults else []
+        faults = FaultPreview(drafts, known, self.known, queries)
+        causes, drafts, violations = survival.causes, [], Violations()
+        with counting_apart(self._outcomes) as queries:
+            if scenario.colour is not None:
+                drafts = self._bases.in_colour(scenario)
+            else:
+                drafts, violations = self._replay(scenario)
+        return ScenarioPreview(
+            faults, drafts, survival.causes - causes, survival.ledger, queries, survival.has_disconnected, violations
+        )
+
+    def _add_faults(self, scenario: Scenario, preview: ScenarioPreview | None) -> None:
+        """Add the loops and duplicates of a scenario to `drafts`. Take them from its preview if that is still valid."""
+        if not self._finds_faults:
+            return
+        drafts = None if preview is None else preview.faults.drafts_given(self.known)
+        if preview is None or drafts is None:
+            self.drafts += self._bases.faults(scenario)
+            return
+        found = preview.faults
+        self.drafts += drafts
+        self._failovers.known = self.known.joined(found.after)
+        self._outcomes.queries.add(found.queries)
+
+    def _adopt(self, preview: ScenarioPreview) -> list[Draft]:
+        """Record what a worker has found about delivery, and return its findings."""
+        self._outcomes.queries.add(preview.queries)
+        self._survival.ledger.add(preview.ledger.states())
+        self._survival.has_disconnected = preview.has_disconnected
+        return self._survival.still_new(preview.drafts, preview.causes)
+
+    def _colour(self, subject: str, declared: Scenario, preview: ScenarioPreview | None) -> bool:
+        """Check a colour for new loops, duplicates and lost messages. Raises `TooLarge` or `ReplayError`."""
+        scenario = replace(declared)  # this copy caches the topology, which is then freed
+        self._survival.undecided.clear()
+        self._add_faults(scenario, preview)
+        self.drafts += self._bases.in_colour(scenario) if preview is None else self._adopt(preview)
+        if self._survival.undecided:
+            self._leave_undecided(subject)
+        elif not self._survival.has_disconnected:
+            self._decided.add(scenario.units)
+        return True
+
+    def _leave_undecided(self, subject: str) -> None:
+        """Record the requirements that were too large for a check. The other requirements keep their results."""
+        self._outcomes.queries.undecided.append((subject, phrase("search-too-large")))
+        self._survival.ledger.leave_undecided(phrase("search-too-large"), self._survival.undecided)
+
+    def _tolerated(self, spread: ColourSpread | None, fails_run: Callable[[Draft], bool]) -> bool:
+        """Check the failures that ``tolerate`` covers. Like the other checks, return True when it finishes."""
+        net, survival = self._net, self._survival
+        self.drafts += survival.count_tolerated(with_subscriptions=True)
+        survival.undecided.clear()
+        if self._is_screened or (has_members_or_zones(net.topology) and next(changing_network(net), None) is None):
+            return True
+        if (shortcuts := self._shortcuts()) is not None:
+            self._single_failures(shortcuts)
+            self._open_requirements = []
+        # A failure matters only if it can break a requirement, or add a loop or duplicate.
+        may_reroute = net.has_once or movable_brokers(net) or net.topology.takeover
+        if not (self._open_requirements or (self._finds_faults and may_reroute)):
+            return True
+        known, refines = self._known_faults, not are_cheaper_to_replay(self._outcomes)
+        question = SuspectCriteria(self._open_requirements, survival.normal, known=known, refines_faults=refines)
+        suspects = Suspects(self._outcomes, question, spread)
+        try:
+            self._search(suspects, spread)
+        finally:
+            self.open_keys = suspects.open_keys
+        # Workers preview the scenarios before they know the findings, so the limit starts only here.
+        if any(map(fails_run, self.drafts)):
+            self._outcomes.limit_confirmations()
+        if not (suspects.is_complete or (are_few(self._outcomes) and self._solver_agrees())):
+            self._outcomes.cross_check.relies_on(Trusted.SELECTED_FAILURES, [Property.FAULT_TOLERANCE])
+        return True
+
+    @property
+    def _known_faults(self) -> Faults | None:
+        """Return the faults that the solver need not find again, or None if it need not find any."""
+        return self.known if self._finds_faults else None
+
+    def _shortcuts(self) -> Shortcuts | None:
+        """Return the checks that decide single failures without a search, if they suit nearly all tolerated ones."""
+        outcomes, requirements = self._outcomes, self._survival.requirements
+        if not (requirements and outcomes.reduction and outcomes.whole) or are_few(outcomes):
+            return None
+        tolerate = self._net.topology.tolerate or Tolerate()
+        if any(case.size > 1 for case in tolerate.cases) or not Shortcuts.cover(self._net, requirements):
+            return None
+        shortcuts = Shortcuts(outcomes, NormalDeliveries(self._net, requirements, self._survival.normal))
+        costly = (scenario for scenario in changing_network(self._net) if not shortcuts.is_cheap(scenario))
+        return shortcuts if next(islice(costly, MAX_FAILURES, None), None) is None else None
+
+    def _single_failures(self, shortcuts: Shortcuts) -> None:
+        """Check the requirements after each tolerated failure, with a shortcut where there is one."""
+        survival = self._survival
+        self._outcomes.cross_check.graph_alone(Property.FAULT_TOLERANCE)
+        for scenario in changing_network(self._net):
+            if (drafts := shortcuts.findings(scenario)) is not None:
+                for draft in drafts:
+                    survival.ledger.violate(draft.code, draft.affected.topics if draft.affected else ())
+            else:
+                drafts = survival.tolerating(scenario, survival.after_tolerated(scenario, survival.requirements))
+            self.drafts += drafts
+        if survival.undecided:
+            self._leave_undecided(phrase("tolerance-check"))
+            survival.undecided.clear()
+
+    def _solver_agrees(self) -> bool:
+        """Return whether the solver finds no failure that the search has missed. Raises `ReplayError`."""
+        survival = self._survival
+        if not self._outcomes.rlimit:
+            return False
+        # After a lost message, the search of a large topology leaves the other requirements undecided.
+        if survival.undecided or (survival.prunes and any(draft.code == "MOM502" for draft in self.drafts)):
+            return False
+        holding, has_loss = [], any(draft.code == "MOM502" for draft in self.drafts)
+        for requirement in survival.requirements:
+            if has_loss and requirement.entry is None:
+                continue  # The search has not decided each subscription.
+            has_unknown_rights = any(reader.hop.readable is None for reader in requirement.readers)
+            if not (requirement.topic.name in survival.ledger.violated or has_unknown_rights):
+                holding.append(requirement)
+        known = self._known_faults
+        with_cuts = not any(draft.code in LOSS_CODES for draft in self.drafts)
+        question = SuspectCriteria(holding, survival.normal, known=known, spares_leaves=False, with_cuts=with_cuts)
+        with self._outcomes.cross_check.confirming():
+            return Suspects(self._outcomes, question).are_ruled_out()
+
+    def _search(self, suspects: Suspects, spread: ColourSpread | None) -> None:
+        """Check the suspects in order, and then record the violations that the findings do not name."""
+        net, survival = self._net, self._survival
+        has_parallels, movable = net.has_once, movable_brokers(net)
+        losses, cuts = _Reporting(net, "MOM502", suspects), _Reporting(net, "MOM510", suspects)
+        searched: set[tuple[FailureUnit, ...]] = set()
+        twins = TwinFailures(self._outcomes, self._open_requirements)
+        if self._outcomes.engine == "auto" and twins.are_few():
+            suspects.list_all()
+
+        def can_lose(scenario: Scenario) -> bool:
+            return bool(self._open_requirements) and losses.is_open(scenario)
+
+        def is_needed(scenario: Scenario) -> bool:
+            # Skip a scenario that can give no new finding, is already decided, or is covered by a smaller scenario.
+            may_add_faults = has_parallels or scenario.moved.has_takeover or not movable.isdisjoint(scenario.down)
+            if not ((may_add_faults and self._finds_faults) or can_lose(scenario)):
+                return False
+            if not scenario.units or scenario.units in self._decided or _is_leaf(scenario, self._pruner):
+                return False
+            return not twins.try_to_skip(scenario)
+
+        def is_known(scenario: Scenario) -> bool:
+            return scenario.failed in searched or scenario.units in self._decided or twins.try_to_skip(scenario)
+
+        def report(drafts: list[Draft], scenario: Scenario) -> None:
+            if not can_lose(scenario):
+                drafts = [draft for draft in drafts if draft.code not in LOSS_CODES]
+            self.drafts += losses.filtered(cuts.filtered(drafts, scenario), scenario)
+
+        for scenario, preview in self._with_previews(suspects, is_needed, spread):
+            searched.add(scenario.failed)
+            if len(searched) > MAX_FAILURES:
+                raise TooLarge
+            drafts, violations = self._check_suspect(scenario, preview, suspects)
+            codes = {draft.code for draft in drafts} | {code for code, _ in violations}
+            report(drafts, scenario)
+            if survival.undecided:
+                continue
+            if not codes:
+                twins.add(scenario)
+            elif len(drafts) == 1 and codes.issubset(LOSS_CODES) and (others := [*twins.others(scenario)]):
+                twins.add(scenario)
+                for twin, draft in of_twins(drafts[0], scenario, others):
+                    if twin.units not in self._decided:
+                        report([draft], twin)
+        if survival.undecided:
+            self._leave_undecided(phrase("tolerance-check"))
+        if losses.broken:
+            record_tolerated(
+                self._outcomes,
+                survival,
+                is_known=is_known,
+                spread=spread,
+            )
+
+    def _with_previews(
+        self, suspects: Suspects, is_needed: Callable[[Scenario], bool], spread: ColourSpread | None
+    ) -> Iterator[tuple[Scenario, ScenarioPreview | None]]:
+        """Yield the suspects that are needed when their turn comes, each with its preview if a worker has made one."""
+        needed = filter(is_needed, suspects)
+        for scenario in needed:
+            started = time.process_time()
+            yield scenario, None
+            if spread is not None:
+                break
+        else:
+            return
+        spent, checked = time.process_time() - started, 1
+        yield from self._selected_with_previews(suspects, needed, is_needed, spread, spent)
+        # The copies do not keep the topology that a check computes for its scenario.
+        while waiting := [*map(replace, islice(needed, _MAX_PREVIEWS))]:
+            self._pending, previews = waiting, dict[int, ScenarioPreview | None]()
+            for number, scenario in enumerate(waiting):
+                if not previews:
+                    previews = self._previews(spread, number, spent / checked * (len(waiting) - number))
+                if is_needed(scenario):
+                    started = time.process_time()
+                    yield replace(scenario), previews.get(number)
+                    if not previews:
+                        spent, checked = spent + time.process_time() - started, checked + 1
+
+    def _selected_with_previews(
+        self,
+        suspects: Suspects,
+        needed: Iterator[Scenario],
+        is_needed: Callable[[Scenario], bool],
+        spread: ColourSpread,
+        spent: float,
+    ) -> Iterator[tuple[Scenario, ScenarioPreview | None]]:
+        """Continue `_with_previews` while the solver selects the suspects. The first one has `spent` CPU seconds.
+
+        Each result narrows the query, so workers preview the failures that it selects now. Later suspects are among
+        those, in the same order.
+        """
+        ahead: deque[tuple[Scenario, ScenarioPreview | None]] = deque()
+
+        def upcoming() -> list[Scenario]:
+            nonlocal spent
+            spent, scenarios = 0.0, islice(filter(is_needed, suspects.upcoming()), _MAX_PREVIEWS)
+            listed = self._outcomes.limits.copy().attempt(lambda: [*map(replace, scenarios)])
+            return [] if listed is TIMED_OUT else listed
+
+        while suspects.is_deciding:
+            if not ahead:
+                # The number of further suspects is unknown, so expect as much work as the earlier ones took.
+                self._pending = upcoming
+                previews = self._previews(spread, 0, spent)
+                ahead += ((self.pending[number], preview) for number, preview in previews.items())
+                self._pending = ()
+            scenario = next(needed, None)
+            if scenario is None:
+                return
+            while ahead and ahead[0][0].failed != scenario.failed:
+                ahead.popleft()
+            started = time.process_time()
+            yield scenario, ahead.popleft()[1] if ahead else None
+            spent += time.process_time() - started
+
+    def _replay(self, scenario: Scenario) -> tuple[list[Draft], Violations]:
+        """Check the requirements after a tolerated failure, and return the findings and the violations."""
+        survival = self._survival
+        if not self._open_requirements:
+            return [], Violations()
+        verdict = survival.after_tolerated(scenario, self._open_requirements)
+        return survival.tolerating(scenario, verdict), violations_of(verdict)
+
+    def _check_suspect(
+        self, scenario: Scenario, preview: ScenarioPreview | None, suspects: Suspects
+    ) -> tuple[list[Draft], Violations]:
+        """Check the latest of the `suspects`, narrow the remaining search, and return the result of `_replay`."""
+        survival = self._survival
+        if self._finds_faults and suspects.may_have_faults:
+            self._add_faults(scenario, preview)
+            suspects.know(self.known)
+        drafts, violations = self._replay(scenario) if preview is None else (self._adopt(preview), preview.violations)
+        suspects.confirm(scenario, violations, survival.undecided)
+
+        def is_settled(goal: ViolationGoal) -> bool:
+            if goal.code in LOSS_CODES:
+                return False
+            return (goal.code, goal.subject, goal.key, None) in survival.causes or suspects.is_shown(goal, violations)
+
+        suspects.settle(is_settled)
+        return drafts, violations
+
+    @property
+    def known(self) -> Faults:
+        """Return the loops and duplicates that have a finding."""
+        return self._failovers.known
+
+    def find_all_faults(self, *, with_single_moves: bool) -> None:
+        """Search normal operation, and then run every check under one limit. Raises `TooLarge` or `ReplayError`."""
+        self._add(self._failovers.normal_faults)
+        in_failures = self.checks(spread=None, fails_run=lambda _: False)
+        for _, check in (*self.first_checks(), *in_failures, *self.last_checks(with_single_moves=with_single_moves)):
+            check()
+
+    def first_checks(self) -> Iterator[tuple[str, Callable[[], bool]]]:
+        """Like `checks`, for the loops and duplicates that need no failure but only another pick of an address."""
+        if self._net.topology.has_address_choices and not self._has_staying_links:
+            yield phrase("address-choice-check"), partial(self._add, self._failovers.picked_faults)
+
+    def last_checks(self, *, with_single_moves: bool) -> Iterator[tuple[str, Callable[[], bool]]]:
+        """Like `checks`, for the other faults under picks, and those that the move of one connection causes."""
+        failovers, subject = self._failovers, phrase("address-choice-check")
+        # If a failure shows a fault at once, its finding says more than that of the state after its repair.
+        if self._has_staying_links:
+            yield subject, partial(self._add, failovers.picked_faults)
+        if self._net.topology.has_address_choices:
+            yield subject, partial(self._add, partial(failovers.picked_faults_after_failures, self.colours))
+        if with_single_moves:
+            yield phrase("standby-check"), partial(self._add, failovers.single_moves)
+            leaks = partial(standby_leaks, self._outcomes, self._survival.requirements, self._survival.ledger)
+            yield phrase("standby-check"), partial(self._add, leaks)
+
+    @property
+    def has_skipped_moves(self) -> bool:
+        """Return whether `last_checks` has left out some moves of one connection."""
+        return self._failovers.has_skipped_moves
+
+    @property
+    def _has_staying_links(self) -> bool:
+        return any(choice.follows_failure for choice in self._outcomes.ways.choices.values())
+
+    def _add(self, find: Callable[[], Iterable[Draft]]) -> bool:
+        self.drafts += find()
+        return True
+
+
+class _Reporting:
+    """Limits the findings of one of `LOSS_CODES`: one for each single failure, and one for the first combination.
+
+    `broken` holds the units that have a finding. It also covers their combinations.
+    """
+
+    def __init__(self, net: BridgedNetwork, code: str, suspects: Suspects) -> None:
+        self.broken: set[FailureUnit] = set()
+        self._net, self._code, self._suspects = net, code, suspects
+        self._has_ended = False
+
+    def is_open(self, scenario: Scenario) -> bool:
+        """Return whether a failure may get a finding."""
+        return not self._has_ended and self.broken.isdisjoint(scenario.failed)
+
+    def filtered(self, drafts: list[Draft], scenario: Scenario) -> list[Draft]:
+        """Return the findings of a failure that are to be reported, and narrow the search."""
+        if not self.is_open(scenario):
+            return [draft for draft in drafts if draft.code != self._code]
+        last = max((number for number, draft in enumerate(drafts) if draft.code == self._code), default=None)
+        if last is None:
+            return drafts
+        self.broken.update(scenario.failed)
+        is_single = len(scenario.failed) == 1
+        self._has_ended = not is_single or is_at_limit(self._net, len(self.broken))
+        self._suspects.stop_reporting(self._code, None if self._has_ended else scenario.failed)
+        if is_single and self._has_ended:
+            noted = replace(drafts[last], help=f"{drafts[last].help}; the search for such failures ends here")
+            return [*drafts[:last], noted, *drafts[last + 1 :]]
+        return drafts
+
+
+def record_tolerated(
+    outcomes: Outcomes,
+    survival: Survival,
+    is_known: Callable[[Scenario], bool] | None = None,
+    spread: ScreeningSpread | None = None,
+) -> None:
+    """Record in the ledger which entries of ``topics`` the tolerated failures violate. This produces no findings.
+
+    A requirement is skipped once it loses a message. `is_known` selects the failures that an earlier search with
+    findings has recorded. After such a search, a large topology is searched again only if a solver is available.
+    """
+    ledger = survival.ledger
+    limit = 0 if is_known and survival.prunes else MAX_FAILURES
+
+    def surviving() -> list[Requirement]:
+        of_entries = (requirement for requirement in survival.requirements if requirement.entry is not None)
+        return [requirement for requirement in of_entries if not ledger.violates(requirement.topic.name, "MOM502")]
+
+    def is_settled(goal: ViolationGoal) -> bool:
+        return ledger.violates(goal.key, "MOM502") or ledger.violates(goal.key, goal.code)
+
+    if not surviving():
+        return
+    suspects = Suspects(outcomes, SuspectCriteria(surviving(), survival.normal, with_cuts=False), spread)
+    relevant = (scenario for scenario in suspects if not _is_leaf(scenario, outcomes.pruner))
+    unknown = (scenario for scenario in relevant if is_known is None or not is_known(scenario))
+    for number, scenario in enumerate(unknown):
+        if number >= (MAX_FAILURES if suspects.is_deciding else limit):
+            keys = {requirement.topic.name for requirement in surviving()}
+            if suspects.open_keys is not ALL_ENTRIES:
+                keys &= suspects.open_keys
+            ledger.leave_undecided("the search ended before it had tried every tolerated failure", keys)
+            break
+        verdict = survival.after_tolerated(scenario, surviving())
+        suspects.confirm(scenario, violations_of(verdict), survival.undecided)
+        if not surviving():
+            break
+        suspects.settle(is_settled)
+    ledger.leave_undecided(phrase("search-too-large"), survival.undecided)
+
+
+def _is_leaf(scenario: Scenario, pruner: Pruner) -> bool:
+    """Return whether a failed broker only exempts its own clients, so that a smaller scenario covers this one."""
+    brokers = (element.brokers for element in scenario.failed if element.kind == "broker")
+    return any(
+        all(broker in pruner.leaves and not scenario.moved.is_taken_over(broker) for broker in group)
+        for group in brokers
+    )

@@ -1,0 +1,354 @@
+"""The stage that warns of the loops that no declared message enters (MOM801, MOM807).
+
+    brokers: [a, b]
+    links: [{from: a, to: b, topics: [orders, logs]}, {from: b, to: a, topics: [logs]}]
+    topics:
+      orders: {publishers: [a], subscribers: [b]}
+
+    >>> [(draft.code, draft.warned) for draft in check_undeclared_loops(context, failures).drafts]  # `logs` would loop.
+    [('MOM801', True)]
+
+A list of topics is rarely complete. This stage repeats the search for loops as for a deployment, in which any broker
+may publish and subscribe to any topic. It needs only the links that may lie on a cycle.
+
+The stage that reports what goes wrong in the colours and in the tolerated failures (MOM502).
+
+    brokers: [a, b, c]
+    links: [{from: a, to: b}, {from: b, to: c}]
+    topics:
+      orders: {publishers: [a], subscribers: [c]}
+    failures:
+      tolerate: {brokers: 1, among: [b]}
+
+    >>> failures = check_failures(context, loops, deliveries, earlier)
+    >>> [draft.code for draft in failures.conclusions.drafts]  # No other broker relays `orders`.
+    ['MOM502']
+    >>> failures.conclusions.ledger().violates("orders", "MOM502")
+    True
+
+A loop or a duplicate that a failure reveals keeps its own code. The stage also reports relays without a location
+(MOM511), clients without a working failover target (MOM409), and entries of ``unprotected`` without effect (MOM205).
+
+Reports the relays without a zone or site, on the routes that must survive the loss of one (MOM511).
+
+Take the route ``a → b → c`` and ``tolerate: {zones: 1}``. If `b` has no ``zone``, no checked failure includes it, and
+the proof would say nothing about its loss. `momlint.rules.failures` decides which brokers lack a location,
+and words the finding. This module says which of them relay a required message.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Callable, Collection, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import TYPE_CHECKING
+
+from momlint.base.clock import limited
+from momlint.base.errors import TooLarge
+from momlint.base.phrasing import phrase
+from momlint.findings import Draft
+from momlint.findings.verdict import Limit, Property, add_engine_use
+from momlint.model.bridged.form import BridgedNetwork
+from momlint.model.topology.membership import has_members_or_zones
+from momlint.model.topology.service_levels import has_service_levels
+from momlint.prove.bridged.confirm import CrossCheck, Queries
+from momlint.prove.bridged.deliveries.violations import DeliveryVerdict
+from momlint.prove.bridged.graph.known_faults import Faults
+from momlint.prove.bridged.loops.causes import suspect_links, with_any_topic
+from momlint.prove.bridged.loops.search import Outcomes
+from momlint.prove.conclusions import (
+    ALL_ENTRIES,
+    Assumed,
+    Checked,
+    Conclusion,
+    Conclusions,
+    Disagreement,
+    Keys,
+    Ledger,
+    Repeated,
+    Unanswered,
+    Violated,
+)
+from momlint.rules.bridged.context import BridgedContext, NoAnswer, undecided_by
+from momlint.rules.bridged.deliveries.stage import Deliveries
+from momlint.rules.bridged.loops.stage import Loops
+from momlint.rules.failures import unlocated_relays
+from momlint.rules.wording import WIDER_SEARCH_SHARE
+
+if TYPE_CHECKING:
+    from momlint.model.bridged.form import Arc
+    from momlint.model.bridged.requirements import Requirement
+    from momlint.model.topology.service_levels import ServiceLevel
+    from momlint.prove.bridged.failures.levels import LevelSearch
+    from momlint.rules.bridged.failures.scenarios import Failures
+
+
+_HELP = (
+    "narrow a filter of the loop, or remove one of its links; if no client ever publishes such a topic, suppress this "
+    "finding"
+)
+
+
+def check_undeclared_loops(context: BridgedContext, failures: FailureResults) -> Conclusions:
+    """Warn of each loop that has no finding yet. Beyond its limit, the search only narrows the claim."""
+    if not context.outcomes.finished:
+        return Conclusions()
+    search = _WiderSearch(context, failures.looping)
+    conclusions: list[Conclusion] = []
+    answer = context.ask(phrase("propagation-check"), search.run)
+    if isinstance(answer, NoAnswer):
+        conclusions += answer, Limit("undeclared-loops")
+    elif not answer:
+        conclusions.append(Limit("undeclared-loops"))
+    if search.has_skipped_moves:
+        conclusions.append(Limit("further-standbys"))
+    for draft in search.drafts:
+        if draft.code in ("MOM801", "MOM807"):
+            message = phrase("undeclared-loop", message=draft.message)
+            conclusions.append(replace(draft, message=message, help=_HELP, warned=True))
+    return context.finish(conclusions)
+
+
+class _WiderSearch:
+    """The search among all topics. `drafts` keeps the findings if a limit ends it."""
+
+    def __init__(self, context: BridgedContext, looping: frozenset[str]) -> None:
+        self.drafts: list[Draft] = []
+        #: Whether it has left out some of the standbys that a link may move to.
+        self.has_skipped_moves = False
+        self._context = context
+        self._looping = looping
+        self._declared = context.outcomes
+        # These queries stay apart, because they concern no other property, and leave nothing undecided.
+        self._queries = Queries()
+
+    def run(self) -> bool:
+        """Search, and return whether the search has finished. Raises `ReplayError`."""
+        with suppress(TooLarge):
+            if limited(self._context.seconds * WIDER_SEARCH_SHARE, self._search):
+                self._record_engines()
+                return True
+        return False
+
+    def _search(self) -> bool:
+        # The verdict about a large topology already says that the solver relied on a reduced network.
+        cross_check = CrossCheck(self._declared.cross_check.engines, self._queries)
+        links = suspect_links(self._declared.net, None if self._declared.reduction else cross_check)
+        if not links:
+            return True
+        from momlint.rules.bridged.failures.scenarios import Failures
+
+        context = self._context
+        outcomes = self._outcomes_of(with_any_topic(self._declared.net, links))
+        failures = Failures(
+            outcomes,
+            verdict=None,
+            reported=(),
+            # Duplicates remain a claim about the declared topics.
+            known=Faults(self._looping, duplicating=frozenset(arc.connection for arc in outcomes.net.arcs)),
+            topology=context.loaded.index,
+            ledger=Ledger(),
+        )
+        self.drafts = failures.drafts
+        failures.find_all_faults(with_single_moves=not context.request.is_replay)
+        self.has_skipped_moves = failures.has_skipped_moves
+        return not self._queries.undecided
+
+    def _outcomes_of(self, net: BridgedNetwork) -> Outcomes:
+        outcomes = self._declared.of(net)
+        outcomes.queries = self._queries
+        outcomes.cross_check.queries = self._queries
+        return outcomes
+
+    def _record_engines(self) -> None:
+        total = self._declared.queries
+        total.left_out += self._queries.left_out
+        total.trusted.update((name, work) for name, work in self._queries.trusted if name is Property.LOOP_FREEDOM)
+        if Property.LOOP_FREEDOM in self._queries.engine_uses:
+            add_engine_use(total.engine_uses, [Property.LOOP_FREEDOM], self._queries.engine_uses[Property.LOOP_FREEDOM])
+
+
+@dataclass(frozen=True)
+class FailureResults:
+    """What happens in the failure scenarios."""
+
+    conclusions: Conclusions
+    #: The connections that have a finding about a loop, in normal operation or in a failure.
+    looping: frozenset[str]
+
+
+def check_failures(
+    context: BridgedContext, loops: Loops, deliveries: Deliveries, earlier: Conclusions
+) -> FailureResults:
+    """Check each scenario for new faults, and then the rules about ``failures`` itself."""
+    topology, outcomes = context.topology, context.outcomes
+    conclusions, looping = Conclusions(), loops.faults.looping
+    has_scenarios = context.has_scenarios or any(link.alternatives for link in topology.links)
+    # A replay needs only the first lost message.
+    if has_scenarios and outcomes.finished and not (context.request.is_replay and deliveries.drafts):
+        scenarios = _search_scenarios(context, loops, deliveries, earlier)
+        conclusions, looping = context.finish(scenarios.conclusions), scenarios.looping
+        conclusions += _repeated_queries(context, earlier + conclusions)
+
+    if deliveries.verdict is not None and any(group.noun in ("zone", "site") for group in topology.groups):
+        conclusions += context.run(phrase("requirement-check"), relays_without_location(context), ALL_ENTRIES)
+    if topology.takeover_places or has_members_or_zones(topology):
+        conclusions += context.run(phrase("standby-check"), failed_failover_targets(context, deliveries.verdict))
+    if topology.unprotected and deliveries.verdict is not None:
+        from momlint.rules.bridged.failures.lost_routes import idle_entries
+
+        conclusions += context.finish(idle_entries(outcomes.net, outcomes.listed.required))
+    return FailureResults(conclusions, looping)
+
+
+def _search_scenarios(
+    context: BridgedContext, loops: Loops, deliveries: Deliveries, earlier: Conclusions
+) -> FailureResults:
+    """Search the scenarios of each service level. The first level is the widest, and covers the failures of all."""
+    from momlint.prove.bridged.failures.colours import ScreenedLevels
+    from momlint.prove.bridged.failures.levels import level_searches
+    from momlint.rules.bridged.failures.failover import assumed_of_moving_links
+    from momlint.rules.bridged.failures.scenarios import Failures
+    from momlint.rules.wording import merged_findings
+
+    topology, ledger = context.topology, earlier.ledger_for_search()
+    screened = ScreenedLevels(context.outcomes, deliveries.verdict, context.request.spread)
+    conclusions: list[Conclusion] = []
+    looping, scenarios, drafts_by_level = loops.faults.looping, 0, []
+    for level in level_searches(context.outcomes, is_listed=deliveries.verdict is not None):
+        failures = Failures(
+            level.outcomes,
+            deliveries.verdict,
+            deliveries.drafts,
+            loops.faults,
+            topology=context.loaded.index,
+            ledger=ledger,
+            finds_faults=level.is_widest,
+            is_screened=screened.survives(level),
+        )
+        for missing, needed_by in _run_checks(context, level, failures):
+            conclusions.append(missing)
+            # The search records its own reasons in this ledger too, and an entry keeps its first.
+            ledger.add([undecided_by(missing, needed_by)])
+        drafts_by_level.append((level.level, failures.drafts))
+        if level.is_widest:
+            looping, scenarios = failures.known.looping, failures.scenarios
+            if failures.has_skipped_moves:
+                conclusions.append(Limit("further-standbys"))
+
+    if has_service_levels(topology):  # The verdict gives the tolerated failures of each level.
+        scenarios = sum(colour.has_failures and not colour.incomplete for colour in topology.colours)
+    conclusions.append(Checked(scenarios=scenarios))
+    conclusions.append(Assumed({*topology.assumed_returns, *assumed_of_moving_links(topology)}))
+    return FailureResults(
+        Conclusions(conclusions, ledger.states(), merged_findings(topology, drafts_by_level)), looping
+    )
+
+
+def _run_checks(context: BridgedContext, level: LevelSearch, failures: Failures) -> Iterator[tuple[NoAnswer, Keys]]:
+    """Run each check of a level under its own limit. Yield those without an answer, and the entries that need them."""
+    request = context.request
+    if level.is_widest:
+        for subject, check in failures.first_checks():
+            if isinstance(answer := context.ask(subject, check), NoAnswer):
+                yield answer, ()
+    own_keys: Keys = ALL_ENTRIES if level.is_widest else {topic.name for topic in level.level.topics}
+    for subject, check in failures.checks(request.spread, request.fails_run):
+        answer = context.ask(subject, check)
+        if isinstance(answer, Unanswered):
+            yield answer, own_keys if failures.open_keys is ALL_ENTRIES else failures.open_keys
+        elif isinstance(answer, Disagreement):
+            yield answer, ALL_ENTRIES
+    if level.is_widest:
+        for subject, check in failures.last_checks(with_single_moves=not request.is_replay):
+            if isinstance(answer := context.ask(subject, check), NoAnswer):
+                yield answer, ()
+
+
+def _repeated_queries(context: BridgedContext, so_far: Conclusions) -> Iterator[Repeated]:
+    """Yield the repetitions among the unanswered queries. Each level asks about the same colours."""
+    of_searches = (Unanswered(subject, why) for subject, why in context.outcomes.queries.undecided)
+    for query, count in Counter((*so_far.of(Unanswered), *of_searches)).items():
+        yield from [Repeated(query)] * (count - 1)
+
+
+def failed_failover_targets(context: BridgedContext, verdict: DeliveryVerdict | None) -> Iterator[Conclusion]:
+    """Yield the clients that lose their cluster or their zone, and have no working failover target."""
+    from momlint.rules.bridged.failures.failover import failed_targets
+
+    if has_service_levels(context.topology):
+        drafts = Conclusions(context.in_levels(_failed_targets_of_level, is_listed=verdict is not None)).drafts
+    else:
+        drafts = [*failed_targets(context.topology, () if verdict is None else context.outcomes.listed.required)]
+    yield from (Violated("MOM409", draft.affected.topics) for draft in drafts if draft.affected is not None)
+    yield from drafts
+
+
+def _failed_targets_of_level(search: LevelSearch) -> Iterator[Draft]:
+    from momlint.prove.bridged.failures.levels import ends_of
+    from momlint.rules.bridged.failures.failover import failed_targets
+
+    topology = search.outcomes.net.topology
+    ends = ends_of(search.outcomes.listed.required)
+    for topic in search.level.topics:
+        ends.update(topic.publishers, topic.subscribers, (queue.broker for queue in topic.queues))
+    if search.level.is_default:
+        ends.update(entry.broker for entry in (*(topology.subscriptions or ()), *(topology.publications or ())))
+    return failed_targets(topology, search.outcomes.listed.required, ends)
+
+
+def relays_without_location(context: BridgedContext) -> Iterator[Draft]:
+    """Yield one finding for each written broker and missing key. Raises `TooLarge`."""
+    drafts = [*unlocated_relays(context.topology, partial(_relays, context))]
+    yield from drafts
+
+
+def _relays(
+    context: BridgedContext, levels: Sequence[ServiceLevel], brokers: Collection[int]
+) -> Iterator[tuple[int, str]]:
+    """Yield those of some `brokers` that pass on a requirement's messages, each with its label. Raises `TooLarge`."""
+    from momlint.prove.bridged.deliveries.paths import arcs_before, classes_on_all_paths
+
+    net = context.outcomes.net
+    processes = processes_of(net)
+
+    def is_link(arc: Arc) -> bool:
+        return not arc.is_client and processes[arc.tail] != processes[arc.head]
+
+    suspects = _with_two_links(net, processes, is_link).intersection(brokers)
+    if not suspects:
+        return
+    keys = {key for level in levels for key in level.keys}
+
+    def is_wanted(_: BridgedNetwork, requirement: Requirement) -> bool:
+        return requirement.entry in keys
+
+    unseen, required = set(suspects), context.outcomes.listed.required
+    for working, requirement, followed in classes_on_all_paths(net, required, is_wanted, lambda: not unseen):
+        homes = {processes[publisher] for publisher in requirement.publishers}
+        for arc in filter(is_link, arcs_before(working, followed, is_link)):
+            # A copy may return to its publisher over another address of one link, and leave it again.
+            if processes[arc.head] in suspects and homes != {processes[arc.head]}:
+                unseen.discard(processes[arc.head])
+                yield processes[arc.head], requirement.label
+
+
+def processes_of(net: BridgedNetwork) -> list[int]:
+    """Return the broker that runs each node, such as a virtual host."""
+    hosts = (net.topology.brokers[owner].host for owner in net.owners)
+    return [net.numbers.get(host or "", owner) for host, owner in zip(hosts, net.owners, strict=True)]
+
+
+def _with_two_links(net: BridgedNetwork, processes: Sequence[int], is_link: Callable[[Arc], bool]) -> set[int]:
+    """Return the brokers that may get a message over one connection, and send it over another."""
+    from momlint.prove.bridged.durability.loads import addresses_of
+
+    entering, leaving = defaultdict(set), defaultdict(set)
+    for arc in filter(is_link, net.arcs):
+        for head in addresses_of(net, arc, arc.head):
+            entering[processes[head]].add(arc.connection)
+        for tail in addresses_of(net, arc, arc.tail):
+            leaving[processes[tail]].add(arc.connection)
+    return {broker for broker, own in entering.items() if leaving[broker] and len(own | leaving[broker]) > 1}

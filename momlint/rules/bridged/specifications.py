@@ -1,0 +1,194 @@
+"""The stage that decides the specifications (MOM701), and has the solver or NuSMV confirm each result.
+
+    brokers: [a, b]
+    links: [{from: a, to: b}]
+    topics:
+      orders: {publishers: [a], subscribers: [b]}
+    specs:
+      - {name: stays at a, ctl: "AG loc != b"}
+
+    >>> [draft.code for draft in check_specifications(context).drafts]
+    ['MOM701']
+
+A specification is first decided in normal operation and in each colour. If it holds there, three further searches look
+for a warning: with a stopped store, in a tolerated failure, and for a premise that is never met. The first two get a
+share of the time limit. Beyond it, the verdict lists them as not covered.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import partial
+from itertools import chain, islice
+
+from momlint.base.clock import limited
+from momlint.base.errors import TooLarge
+from momlint.base.phrasing import phrase
+from momlint.findings import Draft
+from momlint.findings.verdict import EngineUse, Limit, Property, add_engine_use
+from momlint.model.bridged.leaves import Leaves
+from momlint.model.formulas.reading import can_check, read_spec, title, unreadable
+from momlint.model.formulas.syntax import TRUE
+from momlint.model.formulas.systems import SpecError, SpecTrue, SpecUndecided
+from momlint.model.topology.resolved import Spec
+from momlint.prove.bridged.confirm import CrossCheck, Engines, Queries
+from momlint.prove.bridged.loops.search import Outcomes
+from momlint.prove.bridged.specifications import checking
+from momlint.prove.bridged.specifications.checking import ToleratedSearch, ToleratedViolation
+from momlint.prove.bridged.specifications.paths import PathModel
+from momlint.prove.conclusions import Checked, Conclusion, Conclusions, Unanswered, set_aside
+from momlint.prove.temporal import formula_when_tolerated
+from momlint.rules.bridged.context import BridgedContext, NoAnswer
+from momlint.rules.specifications import unmet_premise
+from momlint.rules.wording import WIDER_SEARCH_SHARE
+
+
+def check_specifications(context: BridgedContext) -> Conclusions:
+    """Report the invalid and the violated specifications, and count those that were decided."""
+    topology, outcomes = context.topology, context.outcomes
+    conclusions: list[Conclusion] = [*unreadable(topology)]
+    if can_check(topology):
+        first = PathModel(outcomes.net)
+        if first.formulas and _may_take_stream_detour(outcomes):
+            conclusions.append(Limit("streams-in-specifications"))
+        for number in range(len(first.formulas)):
+            conclusions += _decide(context, first, number)
+    return context.finish(conclusions)
+
+
+def _decide(context: BridgedContext, first: PathModel, number: int) -> Iterator[Conclusion]:
+    """Decide one of `PathModel.formulas`. `first` is the model in which each link uses its first address."""
+    request, outcomes = context.request, context.outcomes
+    spec, formula = first.formulas[number]
+    subject = phrase("whether-holds", title=title(spec))
+    # A specification counts as one query, which is confirmed if all its messages are.
+    messages = Queries()
+    cross_check = CrossCheck(outcomes.cross_check.engines, messages)
+    answer = context.ask(
+        subject, partial(checking.decide_in_every_way, first, outcomes.ways, spec, formula, cross_check)
+    )
+    outcomes.queries.trusted |= messages.trusted
+    if isinstance(answer, NoAnswer):
+        yield answer
+        return
+    model, result = answer
+    if isinstance(result, SpecUndecided):
+        yield Unanswered(subject, result.reason)
+        return
+
+    # The solver has already cross-checked each message. NuSMV repeats the whole specification.
+    if request.engine in ("auto", "smt"):
+        yield Checked(confirmed_specifications=int(messages.confirmed == messages.asked))
+        if messages.left_out:
+            outcomes.queries.left_out.append(subject)
+        yield from (Unanswered(subject, reason) for _, reason in messages.undecided[:1])
+    if request.engine == "nusmv":
+        holds = isinstance(result, SpecTrue)
+        second = context.ask(
+            subject, partial(checking.confirm, model, number, request.nusmv, context.seconds, holds=holds)
+        )
+        if not isinstance(second, SpecTrue):
+            yield second if isinstance(second, NoAnswer) else Unanswered(subject, second.reason)
+            return
+        yield Checked(confirmed_specifications=1)
+
+    yield Checked(specifications=1)
+    if isinstance(result, checking.SpecViolation):
+        yield checking.finding(model, spec, result)
+    else:
+        yield from context.collect(subject, _warnings(context, first, spec))
+
+
+def _warnings(context: BridgedContext, first: PathModel, spec: Spec) -> Iterator[Conclusion]:
+    """Check a specification that holds in each colour for a violation in a failure, and for an unmet premise."""
+    stopped = yield from set_aside(Draft, _with_stopped_stores(context, first, spec))
+    if any(not draft.warned for draft in stopped):
+        yield from stopped
+        return
+    if formula_when_tolerated(first.net.topology, first.names, spec) != TRUE:
+        violations = _first_violation(context, _tolerated_violations(context.outcomes, first, spec, drops_goals=True))
+        if violations is None:
+            yield Limit("specifications-in-failures")
+            yield from stopped
+            return
+        _count_unconfirmed(context.outcomes, phrase("whether-holds-when-tolerated", title=title(spec)))
+        if violations:
+            yield from (checking.finding(model, spec, violation) for model, violation in violations)
+            return
+    yield from stopped or unmet_premise(spec, partial(_holds, context, first))
+
+
+def _with_stopped_stores(context: BridgedContext, first: PathModel, spec: Spec) -> Iterator[Conclusion]:
+    """Yield the finding for a specification that is false while a cluster or topic accepts no write."""
+    if all(len(cluster.members) == 1 and cluster.is_size_known for cluster in first.net.topology.clusters):
+        return
+    from momlint.prove.bridged.specifications.checking import StoppedStoreSearch
+
+    search = StoppedStoreSearch(context.outcomes, first, spec)
+    try:
+        drafts = limited(context.seconds * WIDER_SEARCH_SHARE, lambda: [search.first_violation()])
+    except TooLarge:
+        drafts = None
+    if drafts is None:
+        yield Limit("specifications-in-stopped-clusters")
+        return
+    if search.has_searched:
+        _count_unconfirmed(context.outcomes, phrase("whether-holds-when-stopped", title=title(spec)))
+    yield from filter(None, drafts)
+
+
+def _count_unconfirmed(outcomes: Outcomes, subject: str) -> None:
+    """Count a query that no solver repeats."""
+    outcomes.queries.asked += 1
+    add_engine_use(outcomes.queries.engine_uses, [Property.SPECIFICATIONS], EngineUse(("ctl",)))
+    if outcomes.engine != "graph":
+        outcomes.queries.left_out.append(subject)
+
+
+def _first_violation(
+    context: BridgedContext, violations: Iterator[ToleratedViolation]
+) -> list[ToleratedViolation] | None:
+    """Return at most one violation in a tolerated failure, or None if the search exceeds its limit."""
+    try:
+        return limited(context.seconds * WIDER_SEARCH_SHARE, lambda: [*islice(violations, 1)])
+    except TooLarge:
+        return None
+
+
+def _holds(context: BridgedContext, first: PathModel, spec: Spec) -> bool:
+    """Return whether a variant of a specification is known to hold in every state."""
+    outcomes = context.outcomes
+    read = read_spec(first.names, spec.text, spec.logic)
+    assert not isinstance(read, SpecError)
+    formula = first.scoped(spec, read.formula)
+    _, result = checking.decide_in_every_way(first, outcomes.ways, spec, formula, CrossCheck(Engines(), Queries()))
+    # The premise `AG loc != hub` is met while the hub is down, so its negation must fail then.
+    violations = _tolerated_violations(outcomes, first, spec, drops_goals=False)
+    return isinstance(result, SpecTrue) and _first_violation(context, violations) == []
+
+
+def _may_take_stream_detour(outcomes: Outcomes) -> bool:
+    """Return whether a required route may pass a JetStream stream that lies off its direct path."""
+    if not outcomes.net.topology.clusters:
+        return False
+    from momlint.prove.bridged.stores.streams import stream_detours
+
+    try:
+        return next(stream_detours(outcomes.net, outcomes.listed.required), None) is not None
+    except TooLarge:
+        return True
+
+
+def _tolerated_violations(
+    outcomes: Outcomes, first: PathModel, spec: Spec, *, drops_goals: bool
+) -> Iterator[ToleratedViolation]:
+    """Yield the violations in the tolerated failures, under every combination of picked addresses."""
+    formula = formula_when_tolerated(first.net.topology, first.names, spec)
+    if formula == TRUE:
+        return
+    formula = first.scoped(spec, formula)
+    declared = first.may_apply_to_publications(formula) or first.applies_to_publications(first.formula_of(spec))
+    for model in chain([first], checking.picked_models(first, outcomes.ways)):
+        leaves = outcomes.pruner.rim if model.net is outcomes.net else Leaves(model.net)
+        search = ToleratedSearch(model, leaves, spec, formula, declared=declared, drops_goals=drops_goals)
+        yield from search.violations()

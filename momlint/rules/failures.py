@@ -1,0 +1,261 @@
+"""Builds MOM506, for a failure scenario that leaves no path between a working publisher and a working subscriber.
+
+Builds the findings for failures that leave no required route (MOM503) or no failover target (MOM409).
+
+Builds MOM511 for the brokers without a zone or site on which a route depends.
+
+``tolerate: {sites: 1}`` fails the brokers of each site together. A broker without a site would never fail, although it
+runs somewhere. That does not matter for a route's own ends, whose loss exempts the route. It matters for a relay, and
+for the standby that replaces an end.
+
+Builds MOM603 for the latency limits whose routes may take a link without a latency.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from dataclasses import replace
+from typing import Final, NamedTuple, TypeAlias
+
+from momlint.base.phrasing import counted, listed, phrase
+from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
+from momlint.findings.routes import RouteSet
+from momlint.model.topology.resolved import Colour, Link, Tolerate, Topic, Topology
+from momlint.model.topology.service_levels import ServiceLevel, service_levels
+from momlint.model.topology.takeover import ROLES, Role, targets_of
+from momlint.rules.wording import outside_sites, outside_zones
+
+#: The message describes this many groups of routes, and counts the rest.
+_MAX_GROUPS = 3
+
+_ACCEPT = "accept the outage with `# momlint: ignore[MOM503]` on this line"
+
+#: Gets some levels and brokers. Yields each of those brokers that passes on an entry's messages, with its key.
+FindRelays: TypeAlias = Callable[[Sequence[ServiceLevel], Collection[int]], Iterable[tuple[int, str]]]
+#: The rule reports this many written brokers for each key.
+MAX_FINDINGS: Final = 20
+
+#: A finding locates this many links.
+_MAX_RELATED: Final = 5
+
+
+class CutRoutes(NamedTuple):
+    """The routes of a topic from some publishers to one subscriber. `topic` is None if there are no topics."""
+
+    topic: str | None
+    publishers: tuple[str, ...]
+    subscriber: str
+    #: The keys of the entries of ``topics`` that require the routes, unless `topic` is that key.
+    entries: tuple[str, ...] | None = None
+
+
+def cut_colour(colour: Colour, cuts: Sequence[CutRoutes]) -> Draft:
+    """Return the finding for a colour that cuts at least one route."""
+    groups = _grouped(cuts)
+    clauses = [
+        _clause(publishers, subscribers, topics)
+        for (publishers, subscribers), topics in [*groups.items()][:_MAX_GROUPS]
+    ]
+    if len(groups) > _MAX_GROUPS:
+        clauses.append(phrase("more-routes-cut"))
+    publishers_of: dict[str, set[tuple[str, ...]]] = {}
+    for cut in cuts:
+        publishers_of.setdefault(cut.subscriber, set()).add(cut.publishers)
+    pairs = sum(len(set().union(*publishers)) for publishers in publishers_of.values())
+    topics = tuple(dict.fromkeys(cut.topic for cut in cuts if cut.topic is not None))
+    entries: list[str | None] = []
+    for cut in cuts:
+        entries += (cut.topic,) if cut.entries is None else cut.entries
+    return Draft(
+        "MOM506",
+        colour.place.key,
+        cut_message(colour.name, clauses),
+        help="add a link around this failure, or accept the cut with `# momlint: ignore[MOM506]` on this line",
+        label=f"leaves no path for {counted(pairs, 'pair')} of working brokers",
+        witness=Witness(colour=colour.name),
+        affected=Affected(tuple(key for key in dict.fromkeys(entries) if key is not None), pairs, _route_sets(cuts)),
+        data={
+            "colour": colour.name,
+            "publishers": tuple(dict.fromkeys(name for publishers, _ in groups for name in publishers)),
+            "subscribers": tuple(publishers_of),
+            "topics": tuple(sorted(topics)),
+            "pairs": pairs,
+        },
+    )
+
+
+def _route_sets(cuts: Sequence[CutRoutes]) -> list[RouteSet]:
+    """Describe some routes for a baseline."""
+    lists = dict.fromkeys(cut.publishers for cut in cuts)
+    brokers = tuple(dict.fromkeys(name for publishers in lists for name in publishers))
+    numbers = {name: number for number, name in enumerate(brokers)}
+    bit_sets = {publishers: sum(1 << numbers[name] for name in set(publishers)) for publishers in lists}
+    return [RouteSet(cut.topic or "", cut.subscriber, bit_sets[cut.publishers], brokers) for cut in cuts]
+
+
+def cut_message(colour: str, clauses: Sequence[str]) -> str:
+    """Return the message for a colour, from the clauses that describe its cuts."""
+    cuts, *others = clauses
+    for clause in others:
+        cuts = phrase("both-cuts", first=cuts, second=clause)
+    return phrase("scenario-cuts-routes", colour=colour, cuts=cuts)
+
+
+def _clause(publishers: Sequence[str], subscribers: Sequence[str], topics: Sequence[str]) -> str:
+    fields = {
+        "subscribers": listed(subscribers),
+        "topics": listed(topics) or phrase("any-message"),
+        "publishers": listed(publishers),
+    }
+    return phrase("subscriber-cut-off", **fields) if len(subscribers) == 1 else phrase("subscribers-cut-off", **fields)
+
+
+def _grouped(cuts: Iterable[CutRoutes]) -> dict[tuple[tuple[str, ...], tuple[str, ...]], list[str]]:
+    """Return the topics of each group of publishers and subscribers between which every route is cut."""
+    subscribers_of: dict[tuple[str | None, tuple[str, ...]], dict[str, None]] = {}
+    for topic, publishers, subscriber, _ in cuts:
+        subscribers_of.setdefault((topic, publishers), {})[subscriber] = None
+    groups: dict[tuple[tuple[str, ...], tuple[str, ...]], list[str]] = {}
+    for (topic, publishers), subscribers in subscribers_of.items():
+        topics = groups.setdefault((publishers, tuple(subscribers)), [])
+        if topic is not None:
+            topics.append(topic)
+    return groups
+
+
+def empty_colour(colour: Colour, stranded: Sequence[str]) -> Draft:
+    """Return the finding for a colour. `stranded` names its failed brokers whose clients nothing takes over."""
+    advice = "add a standby address or a second link, with `takeover` if the clients move to another broker"
+    if stranded:
+        advice = f"name the broker that serves the clients of {listed(stranded)} under `failures.takeover`"
+    return Draft(
+        "MOM503",
+        colour.place.key,
+        phrase("empty-scenario", colour=colour.name),
+        help=f"{advice}, or {_ACCEPT}",
+        witness=Witness(colour=colour.name),
+        label="every required route is exempt",
+        data={"colour": colour.name},
+    )
+
+
+def failed_with_targets(
+    topology: Topology,
+    down: Sequence[int],
+    clients: str,
+    *,
+    when: str,
+    colour: str | None,
+    whole_cut: tuple[str, ...] = (),
+) -> Draft:
+    """Return the finding for the first broker in `down`, which fails together with the targets of its `clients`."""
+    broker, *targets = (topology.brokers[number].id for number in down)
+    noun = phrase("failover-target") if len(targets) == 1 else phrase("failover-targets")
+    role = {"role": clients} if clients in ROLES else {}
+    return Draft(
+        "MOM409",
+        topology.takeover_places[down[0]],
+        phrase("fail-with-target", broker=broker, who=noun, targets=listed(targets), when=when),
+        label=f"its {clients} cannot fail over in this case",
+        help=f"name a broker that does not fail together with `{broker}`",
+        data={"broker": broker, "adopter": ", ".join(targets), **role},
+        witness=Witness(colour, cut=(broker, *targets), whole_cut=whole_cut),
+    )
+
+
+def exempting_tolerance(topology: Topology) -> Draft:
+    """Like `empty_tolerance`, if the failures exempt some routes only because they have an unprotected end."""
+    return replace(
+        empty_tolerance(topology),
+        help=f"remove `tolerate`, or give a route a second path so that some failure leaves it, or {_ACCEPT}",
+        label="each failure stops or cuts off an end of every route",
+    )
+
+
+def empty_tolerance(topology: Topology) -> Draft:
+    """Return the finding for a ``tolerate`` whose failures all exempt every route."""
+    assert topology.tolerate is not None
+    return Draft(
+        "MOM503",
+        topology.tolerate.place or topology.place,
+        phrase("empty-tolerance"),
+        help=f"name the broker that serves a failed broker's clients under `failures.takeover`, or {_ACCEPT}",
+        label="each failure stops a publisher or subscriber of every route",
+    )
+
+
+def unlocated_relays(topology: Topology, find_relays: FindRelays) -> Iterator[Draft]:
+    """Yield one finding for each written broker and missing key."""
+    for key in ("zone", "site"):
+        levels = [level for level in service_levels(topology) if _loses(level.tolerate, key)]
+        if brokers := _without(topology, key) if levels else set():
+            topics = [topic for level in levels for topic in level.topics]
+            needed = [*find_relays(levels, brokers), *_standbys(topology, topics, brokers)]
+            assert topology.tolerate is not None
+            yield from _drafts(topology, key, needed, topology.tolerate.place_of(f"{key}s"))
+
+
+def _loses(tolerate: Tolerate | None, key: str) -> bool:
+    return tolerate is not None and any(case.sites.most and case.sites.noun == key for case in tolerate.cases)
+
+
+def _without(topology: Topology, key: str) -> set[int]:
+    """Return the brokers that lack a ``zone`` or a ``site``. On Kubernetes, the rules of placement decide the zones."""
+    if key == "site":
+        names = set(outside_sites(topology))
+        return {number for number, broker in enumerate(topology.brokers) if broker.id in names}
+    scheduled = {node for cluster in topology.clusters if cluster.placement is not None for node in cluster.nodes}
+    return {number for number in outside_zones(topology) if topology.brokers[number].id not in scheduled}
+
+
+def _standbys(topology: Topology, topics: Sequence[Topic], brokers: Collection[int]) -> Iterator[tuple[int, str]]:
+    """Yield those of some `brokers` that take over from an end with a label, each with the key of its entry."""
+    if not topology.takeover:
+        return
+    for topic in topics:
+        ends: dict[Role, Sequence[int]] = {"publishers": topic.publishers, "subscribers": topic.subscribers}
+        for role, homes in ends.items():
+            for home in homes:
+                targets = () if home in brokers else targets_of(topology.takeover, home, role)
+                yield from ((target, topic.name) for target in targets[:1] if target in brokers)
+
+
+def _drafts(topology: Topology, key: str, needed: Iterable[tuple[int, str]], required: Place | None) -> Iterator[Draft]:
+    names_at: dict[Place, dict[str, None]] = defaultdict(dict)
+    topics_at: dict[Place, dict[str, None]] = defaultdict(dict)
+    for number, topic in sorted(needed, key=lambda pair: pair[0]):
+        broker = topology.brokers[number]
+        names_at[broker.place][broker.id] = topics_at[broker.place][topic] = None
+    related = [] if required is None else [RelatedDraft(required, f"the loss of a {key} is tolerated here")]
+    for place, names in [*names_at.items()][:MAX_FINDINGS]:
+        first = next(iter(names))
+        yield Draft(
+            "MOM511",
+            place.key,
+            phrase("relay-without-location", broker=first, label=key),
+            label=f"has no `{key}`",
+            help=f"add `{key}: NAME` to {listed([*names])} under `brokers`",
+            related=related,
+            affected=Affected(tuple(topics_at[place])),
+            data={"broker": first, "key": key},
+        )
+
+
+def unmeasured_budgets(topics: Sequence[Topic], links: Sequence[Link]) -> Iterator[Draft]:
+    """Yield one finding for all such topics, at the first limit. Their routes may take the `links`."""
+    if not topics:
+        return
+    names = tuple(topic.name for topic in topics)
+    ids = [*dict.fromkeys(link.shown_id for link in links)]
+    places = [*dict.fromkeys(link.place for link in links)]
+    yield Draft(
+        "MOM603",
+        topics[0].latency_place,
+        phrase("budget-without-latencies", topics=listed(names)),
+        label="depends on a missing latency",
+        help=f"add `latency_ms` to {listed(ids)} under `links`; write `latency_ms: 0` if a delay is negligible",
+        related=[RelatedDraft(place, "this link has no latency") for place in places[:_MAX_RELATED]],
+        affected=Affected(names),
+        data={"topics": tuple(sorted(names))},
+    )

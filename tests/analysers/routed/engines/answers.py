@@ -1,9 +1,0 @@
-"""Reads the failing routes from an engine's answer."""
-
-from __future__ import annotations
-
-from momlint.analysers.routed.questions.question import Refuted, Verdict
-
-
-def failing(verdict: Verdict) -> list[int]:
-    return verdict.failing.tolist() if isinstance(verdict, Refuted) else []

@@ -1,0 +1,9 @@
+"""Reads the failing routes from an engine's answer."""
+
+from __future__ import annotations
+
+from momlint.model.routed.questions import Refuted, Verdict
+
+
+def failing(verdict: Verdict) -> list[int]:
+    return verdict.failing.tolist() if isinstance(verdict, Refuted) else []

@@ -1,0 +1,22 @@
+"""Builds custom rules and tagged topologies for tests."""
+
+from __future__ import annotations
+
+import random
+
+from momlint.findings import Severity
+from momlint.findings.catalogue import Rule
+from momlint.model.custom_rules.form import CheckName, CustomRule
+
+
+def policy(check: CheckName, code: str = "ACME1", **parameters: object) -> CustomRule:
+    rule = Rule(code, f"rule-{code.lower()}", "policy", "a rule", Severity.ERROR, "", "why", "", "", "", "", {})
+    return CustomRule(rule, check, "rules.yaml", **parameters)  # type: ignore[arg-type]
+
+
+def add_tags(rng: random.Random, topology: dict) -> None:
+    """Give the brokers and topics of a generated topology random tags."""
+    for broker in topology["brokers"].values():
+        broker["tags"] = rng.choice([["eu"], ["eu"], ["eu"], ["eu", "core"], ["us"], []])
+    for topic in topology.get("topics", {}).values():
+        topic["tags"] = [tag for tag in ("pii", "gold") if rng.random() < 0.6]
