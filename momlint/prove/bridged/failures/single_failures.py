@@ -34,7 +34,7 @@ from typing import NamedTuple, TypeAlias
 
 from momlint.base.components import connected
 from momlint.base.errors import TooLarge
-from momlint.findings import Affected, Draft
+from momlint.findings import Draft
 from momlint.model.bridged.families import TopicFamily, broker_channels, families_of
 from momlint.model.bridged.form import BridgedNetwork
 from momlint.model.bridged.link_filters import PrefixIndex, prefix_after, prefix_of
@@ -52,7 +52,7 @@ from momlint.prove.bridged.graph.copies import MAX_STATES, Guards, StateSearch
 from momlint.prove.bridged.graph.coverage import Deliveries, Expectation, PublicationCoverage
 from momlint.prove.bridged.graph.orders import meets_race
 from momlint.prove.bridged.loops.search import Outcomes
-from momlint.rules.bridged.failures.lost_routes import cut_beyond_uplink, interruption
+from momlint.rules.bridged.failures.lost_routes import cut_beyond_uplink, loss_finding
 from momlint.solvers.bridged.failures import FailureModel
 
 #: Above this product of topic classes and links, the failures of a small topology share one search, as in a large one.
@@ -271,17 +271,6 @@ def _single_unit(scenario: Scenario) -> Unit | None:
         return None
     units = [*scenario.units]
     return units[0] if len(units) == 1 and not scenario.moved.has_takeover else None
-
-
-def loss_finding(code: str, scenario: Scenario, lost: Loss) -> Draft:
-    """Return MOM501 or MOM502 for what a failure interrupts."""
-    net = scenario.normal
-    source, number = lost.first
-    entries = dict.fromkeys(net.wanted[need].entry for need in lost.needs)
-    affected = Affected(tuple(key for key in entries if key is not None), lost.pairs)
-    return interruption(
-        code, scenario, source, net.wanted[number].broker, filter_=net.wanted[number].name, affected=affected
-    )
 
 
 class Loss(NamedTuple):

@@ -56,7 +56,7 @@ from momlint.prove.bridged.failures.exemptions import (
     exempt_when_tolerated,
     named_when_tolerated,
 )
-from momlint.prove.bridged.failures.single_failures import NormalDeliveries, Shortcuts, loss_finding, loss_of
+from momlint.prove.bridged.failures.single_failures import Loss, NormalDeliveries, Shortcuts, loss_of
 from momlint.prove.bridged.graph.arrivals import bit_set, members_of
 from momlint.prove.bridged.graph.coverage import Deliveries
 from momlint.prove.bridged.loops.search import Outcomes
@@ -529,3 +529,14 @@ def _publishers_by_subscriber(net: BridgedNetwork, requirements: Sequence[Requir
         everyone = bit_set(net.published_at)
         publishers_of.update((need.broker, everyone) for need in net.wanted if not need.required)
     return publishers_of
+
+
+def loss_finding(code: str, scenario: Scenario, lost: Loss) -> Draft:
+    """Return MOM501 or MOM502 for what a failure interrupts."""
+    net = scenario.normal
+    source, number = lost.first
+    entries = dict.fromkeys(net.wanted[need].entry for need in lost.needs)
+    affected = Affected(tuple(key for key in entries if key is not None), lost.pairs)
+    return interruption(
+        code, scenario, source, net.wanted[number].broker, filter_=net.wanted[number].name, affected=affected
+    )
