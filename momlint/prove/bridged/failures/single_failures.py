@@ -52,7 +52,6 @@ from momlint.prove.bridged.graph.copies import MAX_STATES, Guards, StateSearch
 from momlint.prove.bridged.graph.coverage import Deliveries, Expectation, PublicationCoverage
 from momlint.prove.bridged.graph.orders import meets_race
 from momlint.prove.bridged.loops.search import Outcomes
-from momlint.rules.bridged.failures.lost_routes import cut_beyond_uplink, loss_finding
 from momlint.solvers.bridged.failures import FailureModel
 
 #: Above this product of topic classes and links, the failures of a small topology share one search, as in a large one.
@@ -195,6 +194,8 @@ class Shortcuts:
 
     def findings(self, scenario: Scenario) -> list[Draft] | None:
         """Return MOM502 and MOM510 for a tolerated failure, or None if it needs its own search."""
+        from momlint.rules.bridged.failures.lost_routes import cut_beyond_uplink, loss_finding
+
         if not self.decides(scenario):
             return None
         wanted, connected = scenario.normal.wanted, RequiredPublishers.of(scenario, ())
