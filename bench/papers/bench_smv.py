@@ -35,8 +35,8 @@ import numpy as np
 
 from momlint.model.formulas.vocabulary import SpecVocabulary, names_of
 from momlint.model.routed.form import Overlay
+from momlint.model.routed.super_paths import super_paths
 from momlint.prove.routed.next_hops.build import build_overlay
-from momlint.prove.routed.reductions import super_paths
 
 ROOT = Path(__file__).resolve().parents[2]
 #: The published rendering times as (brokers, milliseconds).

@@ -9,8 +9,8 @@ from bench.papers.bench_smv import PUBLISHED_SUB_PATHS, SUBSCRIBERS, marked, top
 from bench.papers.chart import Line, line_chart
 from bench.papers.examples import errors, path, spaced, topology, verdict
 from bench.papers.results import Result, Settings, compared
+from momlint.model.routed.super_paths import super_paths
 from momlint.prove.routed.next_hops.build import build_overlay
-from momlint.prove.routed.reductions import super_paths
 
 FIFTY = "fifty-brokers/topology.yaml"
 

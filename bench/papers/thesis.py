@@ -11,9 +11,9 @@ from bench.papers.chart import Line, line_chart
 from bench.papers.examples import errors, path, spaced, topology, verdict
 from bench.papers.outages import outage
 from bench.papers.results import Result, Settings, compared
+from momlint.model.routed.super_paths import super_paths
 from momlint.plan.recovery.tables import plan
 from momlint.prove.routed.next_hops.build import build_overlay
-from momlint.prove.routed.reductions import super_paths
 
 SIX, FAILED = "six-brokers/topology.yaml", "six-brokers/broker-1-failed.yaml"
 #: Table 5-4: the publisher and the subscribers of each topic while broker 1 is down.

@@ -11,9 +11,9 @@ from typing import Any
 import pytest
 import yaml
 
+from momlint.model.routed.super_paths import super_paths as super_paths_of
 from momlint.model.topology import load_source
 from momlint.prove.routed.next_hops.build import build_overlay
-from momlint.prove.routed.reductions import super_paths as super_paths_of
 from momlint.readers.formats.registry import FORMATS
 from momlint.readers.inputs.discovery.discover import kind_on_disk
 from momlint.source import read_source

@@ -32,14 +32,14 @@ from momlint.model.failures import Hop, Scenario, Stop, StopReason, Uplink, Walk
 from momlint.model.routed.arcs import Elements, unconnected, with_failures
 from momlint.model.routed.budgets import MEASURES, Arc, Measure
 from momlint.model.routed.form import NO_HOP, NO_ROW, Keys
-from momlint.model.routed.needs import Needs, unprotected_cuts
-from momlint.model.routed.tables import NEVER
+from momlint.model.routed.needs import Needs, placed_ends, unprotected_cuts
+from momlint.model.routed.tables import NEVER, MessagePath
 from momlint.model.topology.takeover import targets_of
 from momlint.model.topology.uplinks import has_client_edges
 from momlint.prove.routed.budgets.longest import Choices
-from momlint.prove.routed.graph.latency import Delays, followed_path, placed_ends, timings
+from momlint.prove.routed.graph.latency import Delays, followed_path, timings
 from momlint.prove.routed.next_hops.build import build
-from momlint.prove.routed.next_hops.routing import MessagePath, live_arc, reached_from, with_routes
+from momlint.prove.routed.next_hops.routing import live_arc, reached_from, with_routes
 from momlint.prove.routed.uplinks.search import UplinkRoutes
 from momlint.prove.routed.uplinks.walks import Target, UplinkPath, length_of, lost_arcs
 

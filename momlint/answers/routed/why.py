@@ -35,11 +35,12 @@ from momlint.base.search import reachable
 from momlint.model.failures import Route, Scenario
 from momlint.model.routed.arcs import with_arcs
 from momlint.model.routed.form import NO_HOP, NO_ROW, Overlay
+from momlint.model.routed.tables import MessagePath
 from momlint.model.topology.load import LoadedTopology
 from momlint.model.topology.uplinks import hub_routed
 from momlint.prove.routed.graph.latency import followed_path
 from momlint.prove.routed.next_hops.build import build, build_overlay
-from momlint.prove.routed.next_hops.routing import MessagePath, entry, shortest_hops, with_routes
+from momlint.prove.routed.next_hops.routing import entry, shortest_hops, with_routes
 from momlint.rules.wording import ConfigLine, Lines
 from momlint.solvers.sessions import SolverLimits
 from momlint.solvers.with_z3 import CoreSolver

@@ -20,15 +20,13 @@ from numpy.typing import NDArray
 
 from momlint.model.routed.arcs import Elements, live_arcs, unconnected, with_failures
 from momlint.model.routed.arrays import distinct, ramp
-from momlint.model.routed.form import Keys, limit_topic_routes
-from momlint.model.topology.takeover import ROLES, targets_of
-from momlint.prove.routed.graph.latency import placed_ends
+from momlint.model.routed.form import Keys, Overlay, limit_topic_routes
+from momlint.model.topology.takeover import ROLES, Role, Takeovers, targets_of
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
     from momlint.model.failures import Scenario
-    from momlint.model.routed.form import Overlay
     from momlint.model.topology.resolved import Topic, Topology
 
 
@@ -266,3 +264,39 @@ def _is_tolerated_failure(topology: Topology, overlay: Overlay, colour: int) -> 
     links = np.flatnonzero(overlay.failed_link[colour]).tolist()
     brokers = np.flatnonzero(overlay.failed_broker[colour]).tolist()
     return bool(links or brokers) and Elements.of(topology).promises(topology.tolerate, links, brokers)
+
+
+def placed(
+    overlay: Overlay,
+    colour: NDArray[np.int64],
+    broker: NDArray[np.int32],
+    takeover: Takeovers | None,
+    role: Role,
+) -> NDArray[np.int32]:
+    """Return the broker that serves one role of each `broker` in the corresponding `colour`, or -1 (int32).
+
+    Clients use their own broker if it is up, and otherwise its first live failover target. Failover is not transitive.
+    The result depends only on the colour, so clients return as soon as their broker recovers.
+    """
+    at = broker.astype(np.int32)
+    displaced = np.flatnonzero(overlay.failed_broker[colour, broker])
+    of_role = {failed: entry.of(role) for failed, entry in (takeover or {}).items()}
+    max_targets = max(map(len, of_role.values()), default=0)
+    targets = np.full((overlay.n, max_targets), -1, np.int32)
+    for failed, candidates in of_role.items():
+        targets[failed, : len(candidates)] = candidates
+    at[displaced] = -1
+    for turn in range(max_targets):
+        waiting = displaced[at[displaced] < 0]
+        offered = targets[broker[waiting], turn]
+        alive = (offered >= 0) & ~overlay.failed_broker[colour[waiting], np.maximum(offered, 0)]
+        at[waiting[alive]] = offered[alive]
+    return at
+
+
+def placed_ends(
+    overlay: Overlay, colour: NDArray[np.int64], source: NDArray[np.int32], dest: NDArray[np.int32], takeover: Takeovers
+) -> tuple[NDArray[np.int32], NDArray[np.int32]]:
+    """Return the brokers that serve the publishers of each `source` and the subscribers of each `dest`, or -1."""
+    publishing = placed(overlay, colour, source, takeover, "publishers")
+    return publishing, placed(overlay, colour, dest, takeover, "subscribers")

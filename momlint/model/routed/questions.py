@@ -19,7 +19,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Final, Literal, NamedTuple, Protocol, TypeAlias
+from typing import TYPE_CHECKING, Final, Generic, Literal, NamedTuple, Protocol, TypeAlias, TypeVar
 
 from momlint.model.routed.excerpt import LoopSummary
 
@@ -29,6 +29,7 @@ if TYPE_CHECKING:
 
     from momlint.model.formulas.syntax import Formula
     from momlint.model.formulas.vocabulary import SpecVocabulary
+    from momlint.model.routed.arcs import Elements
     from momlint.model.routed.form import Overlay
     from momlint.model.topology.resolved import Topology
 
@@ -46,6 +47,9 @@ Kind: TypeAlias = Literal["arrive", "arrive-within", "connected"]
 
 #: The hop count of a message that does not arrive.
 NEVER: Final = 1 << 40
+
+
+Answer = TypeVar("Answer")
 
 
 class Path(NamedTuple):
@@ -246,4 +250,21 @@ class Witnesses(Protocol):
 
     def representatives(self, nodes: int, tail: NDArray[np.int64], head: NDArray[np.int64]) -> NDArray[np.int64]:
         """Map each node of an undirected graph to one node that represents its connected component."""
+        ...
+
+
+class InParts(NamedTuple, Generic[Answer]):
+    """The merged answer to a distributed query, with a reason for each undecided part."""
+
+    answer: Answer
+    undecided: tuple[str, ...] = ()
+
+
+class PartSolver(Engine, Protocol):
+    """An SMT engine that travels to the workers. It has `timeout` seconds for each part."""
+
+    timeout: float | None
+
+    def survey(self, overlay: Overlay, elements: Elements, asked: Sequence[int]) -> Survey | QueryUndecided:
+        """Return the single points of failure among the given links, brokers and groups, which must be sorted."""
         ...

@@ -16,7 +16,7 @@ A table is a matrix: ``hop[dest, loc]`` is the next hop of broker ``loc`` for de
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from typing import TypeVar
+from typing import Literal, TypeVar
 
 import numpy as np
 from numpy.typing import NDArray
@@ -32,6 +32,9 @@ T = TypeVar("T", bound=np.generic)
 
 #: The hop count of a message that does not arrive.
 NEVER = -1
+
+
+End = Literal["arrived", "stopped", "looped"]
 
 
 def may_omit_entries(overlay: Overlay) -> bool:
@@ -232,3 +235,18 @@ def sum_along(usable: NDArray[np.int32], dests: NDArray[np.integer], step: NDArr
         span *= 2
     dest_position = (start + dests.astype(np.int64)[:, None]).astype(dtype)
     return np.where(pointer.reshape(rows, n) == dest_position, total.reshape(rows, n), step.dtype.type(never))
+
+
+@dataclass(frozen=True, slots=True)
+class MessagePath:
+    """The path that one message takes.
+
+    `brokers` lists the visited brokers from the source. A loop ends with the first repeated broker: ``(1, 3, 1)``.
+    `rows` holds the route used for each hop, plus one if the message was dropped; `NO_ROW` marks a computed or missing
+    entry. `refused` is the unusable next hop that stopped the message, or `NO_HOP`.
+    """
+
+    brokers: tuple[int, ...]
+    rows: tuple[int, ...]
+    end: End
+    refused: int = NO_HOP

@@ -47,6 +47,7 @@ from momlint.base.phrasing import phrase
 from momlint.base.progress import announce_step
 from momlint.findings.verdict import EngineUse, Property, SolverCheck, add_engine_use
 from momlint.model.routed.questions import (
+    Answer,
     QueryProved,
     QueryUndecided,
     RoutingQuery,
@@ -58,7 +59,6 @@ from momlint.model.routed.questions import (
 from momlint.prove.conclusions import ALL_ENTRIES, Keys
 from momlint.prove.interface import EngineChoice
 from momlint.prove.routed.requests import (
-    Answer,
     CasesRequest,
     Decide,
     EngineRequest,

@@ -31,10 +31,11 @@ from momlint.model.routed.arrays import among, distinct, segment_starts, without
 from momlint.model.routed.form import NO_HOP, NO_ROW, Overlay, marked
 from momlint.model.routed.needs import Needs
 from momlint.model.routed.questions import Kind, Refuted, RoutingQuery
+from momlint.model.routed.tables import MessagePath
 from momlint.model.topology.takeover import split_brokers
 from momlint.model.topology.uplinks import hub_routed
 from momlint.prove.routed.next_hops.build import pairs_towards
-from momlint.prove.routed.next_hops.routing import MessagePath, reached_from, walk, with_routes
+from momlint.prove.routed.next_hops.routing import reached_from, walk, with_routes
 from momlint.prove.routed.places import SourceMap, TopicNames
 from momlint.prove.routed.requests import Decide
 

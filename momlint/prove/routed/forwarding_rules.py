@@ -13,45 +13,15 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
+from momlint.model.routed.forwarding_rules import Case, ForwardingRules
 from momlint.prove.routed.budgets.longest import members_of
 from momlint.prove.routed.uplinks.walks import Target
 
 if TYPE_CHECKING:
     from momlint.model.topology.takeover import Role
     from momlint.prove.routed.uplinks.walks import WalkSearch
-
-
-class Case(NamedTuple):
-    """If each variable in `conditions` has one of its values, the result is any of `values`, or the variable `copy`."""
-
-    conditions: Mapping[str, Sequence[int]]
-    values: Sequence[int] = ()
-    copy: str | None = None
-
-
-class ForwardingRules(NamedTuple):
-    """The cases of each variable, of which the last always applies, and those of the next hop.
-
-    The `edge_hops` come first. Otherwise ``dest_hub`` passes the message to ``dest_broker``, and then `ties` apply.
-    """
-
-    variables: Mapping[str, Sequence[Case]]
-    edge_hops: Sequence[Case]
-    ties: Sequence[Case]
-
-    def at(self, broker: int) -> tuple[list[Case], list[Case]]:
-        """Return the `edge_hops` and the `ties` that can apply at one broker."""
-        return (
-            [case for case in self.edge_hops if broker in case.conditions.get("loc", [broker])],
-            [case for case in self.ties if broker in case.conditions["loc"]],
-        )
-
-    @property
-    def is_empty(self) -> bool:
-        """Return whether every message follows the overlay from ``src`` to ``dest``."""
-        return not (self.edge_hops or self.ties) and all(len(cases) == 1 for cases in self.variables.values())
 
 
 def forwarding_rules(search: WalkSearch | None, *, with_ties: bool = True) -> ForwardingRules:

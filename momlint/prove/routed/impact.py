@@ -28,14 +28,14 @@ from momlint.findings.verdict import ExemptionReason, ExemptRoute
 from momlint.model.failures import FailureCounter, Profile
 from momlint.model.routed.arcs import Elements, connected_pairs, cut_alone, cut_pairs
 from momlint.model.routed.arrays import among, distinct
-from momlint.model.routed.needs import UnprotectedEnds, pairs_at, unprotected_cuts
+from momlint.model.routed.needs import UnprotectedEnds, pairs_at, placed_ends, unprotected_cuts
 from momlint.model.routed.questions import Cut, CutClaim, RoutingQuery, Survey
 from momlint.model.routed.tables import NEVER
 from momlint.model.topology.resolved import Tolerate
 from momlint.model.topology.takeover import ROLES, Role, server_of, targets_of
 from momlint.model.topology.tolerated import FailureLimit, ToleratedCase
 from momlint.prove.routed.graph.cuts import AdjacencyLists, pairs_by_only_link, with_dead_ends_as_leaves
-from momlint.prove.routed.graph.latency import failed_ends, placed_ends
+from momlint.prove.routed.graph.latency import failed_ends
 from momlint.prove.routed.next_hops.routing import measure
 
 if TYPE_CHECKING:

@@ -23,14 +23,13 @@ import numpy as np
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import listed, phrase
 from momlint.model.routed.arcs import Elements, unconnected, with_failures
-from momlint.model.routed.needs import Needs, unprotected_cuts
+from momlint.model.routed.needs import Needs, placed_ends, unprotected_cuts
 from momlint.model.routed.questions import Case, CutClaim, FailedIndices
 from momlint.model.topology.takeover import ROLES, split_brokers
 from momlint.model.topology.uplinks import hub_routed
 from momlint.prove.conclusions import ALL_ENTRIES
 from momlint.prove.routed.cases import CutFinder, CutQuery, FailureSearch, first_working, larger_failures
 from momlint.prove.routed.confirm import MORE_TIME, UndecidedScope
-from momlint.prove.routed.graph.latency import placed_ends
 from momlint.prove.routed.next_hops.build import build_overlay
 from momlint.prove.routed.recovery.colours import (
     MAX_IMPLIED,

@@ -13,12 +13,22 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from collections.abc import Container, Sequence
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Any, Generic, Literal, NamedTuple, Protocol, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, Literal, Protocol, TypeAlias
 
 import numpy as np
 
 from momlint.findings.verdict import Property, Trusted
-from momlint.model.routed.questions import Engine, QueryProved, QueryUndecided, Refuted, RoutingQuery, Survey, Verdict
+from momlint.model.routed.questions import (
+    Answer,
+    InParts,
+    PartSolver,
+    QueryProved,
+    QueryUndecided,
+    Refuted,
+    RoutingQuery,
+    Survey,
+    Verdict,
+)
 from momlint.model.routed.tables import for_pairs
 from momlint.model.topology.takeover import Takeovers
 from momlint.prove.interface import EngineChoice
@@ -50,8 +60,6 @@ if TYPE_CHECKING:
 
 #: The name of an engine. Specifications always use ``ctl``.
 Decider: TypeAlias = Literal["graph", "smt", "nusmv", "ctl"]
-
-Answer = TypeVar("Answer")
 
 
 class EngineRequest(ABC, Generic[Answer]):
@@ -429,23 +437,6 @@ def _merge_queries(first: Decide, other: Decide) -> Decide | None:
     sources = np.concatenate((first_query.sources, second_query.sources))
     dests = np.concatenate((first_query.dests, second_query.dests))
     return Decide(first.overlay, RoutingQuery("arrive", sources, dests, first_query.colours), first.subject)
-
-
-class InParts(NamedTuple, Generic[Answer]):
-    """The merged answer to a distributed query, with a reason for each undecided part."""
-
-    answer: Answer
-    undecided: tuple[str, ...] = ()
-
-
-class PartSolver(Engine, Protocol):
-    """An SMT engine that travels to the workers. It has `timeout` seconds for each part."""
-
-    timeout: float | None
-
-    def survey(self, overlay: Overlay, elements: Elements, asked: Sequence[int]) -> Survey | QueryUndecided:
-        """Return the single points of failure among the given links, brokers and groups, which must be sorted."""
-        ...
 
 
 class Distributor(Protocol):

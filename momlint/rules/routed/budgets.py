@@ -22,10 +22,11 @@ from momlint.base.errors import ReplayError
 from momlint.base.phrasing import arrow, counted, phrase
 from momlint.findings import Affected, Draft, RelatedDraft, Witness
 from momlint.model.routed.arrays import distinct, without
+from momlint.model.routed.needs import placed_ends
 from momlint.model.routed.questions import RoutingQuery
-from momlint.model.routed.tables import NEVER
-from momlint.prove.routed.graph.latency import failed_ends, placed_ends, served_ends
-from momlint.prove.routed.next_hops.routing import MessagePath, measure, walk
+from momlint.model.routed.tables import NEVER, MessagePath
+from momlint.prove.routed.graph.latency import failed_ends, served_ends
+from momlint.prove.routed.next_hops.routing import measure, walk
 from momlint.prove.routed.timing import LateTopic, Split, failover_entries, fastest_path, latency_of, replayed
 from momlint.rules.routed import subjects
 from momlint.rules.routed.context import CheckContext

@@ -35,13 +35,14 @@ from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
 from momlint.model.routed.arcs import NeighbourHops
 from momlint.model.routed.arrays import among, distinct, without
 from momlint.model.routed.form import NO_HOP, NO_ROW, Overlay, partial_table
+from momlint.model.routed.needs import placed_ends
 from momlint.model.routed.questions import Refuted, RoutingQuery
 from momlint.model.routed.tables import NEVER
 from momlint.model.topology.resolved import Tolerate
 from momlint.model.topology.service_levels import counted_tolerate
 from momlint.model.topology.takeover import split_brokers
 from momlint.model.topology.uplinks import required_topics
-from momlint.prove.routed.graph.latency import failed_ends, placed_ends, served_ends
+from momlint.prove.routed.graph.latency import failed_ends, served_ends
 from momlint.prove.routed.next_hops.routing import cheapest_live_arcs, entries, measure, walk, with_routes
 from momlint.prove.routed.uplinks.walks import brokers_of
 from momlint.rules.routed import budgets, failures, recovery, routes

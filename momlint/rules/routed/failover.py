@@ -17,11 +17,12 @@ from momlint.base.phrasing import counted, listed, phrase
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
 from momlint.model.routed.arrays import distinct
 from momlint.model.routed.needs import pairs_at
+from momlint.model.routed.tables import MessagePath
 from momlint.model.topology.resolved import Topology
 from momlint.model.topology.takeover import ROLES
 from momlint.prove.exemptions import ClientLosses, RouteEnds, idle_entry, separate_entries
 from momlint.prove.routed.cases import CutFinder, CutQuery, Ends
-from momlint.prove.routed.next_hops.routing import MessagePath, reached_from, walk
+from momlint.prove.routed.next_hops.routing import reached_from, walk
 from momlint.rules.failures import failed_with_targets
 from momlint.rules.routed.blame import blame
 from momlint.rules.routed.context import CheckContext

@@ -45,7 +45,7 @@ from momlint.rules.routed.subjects import row as row_subject
 from momlint.rules.routed.wording import OWN_NEXT_HOP, destinations, ends_at, latent_of, no_nearer
 
 if TYPE_CHECKING:
-    from momlint.prove.routed.budgets.paths import LosingTie
+    from momlint.prove.routed.ties import LosingTie
 
 
 #: The next hop of each broker, by destination.
@@ -210,7 +210,7 @@ def find_tie_loses_message(context: CheckContext) -> Iterator[Draft]:
     """Yield one finding for each static route that a tie makes harmful, and one for all routes that stay fixed."""
     if not context.ties_may_lose or not context.cutting.input_complete or not context.is_whole("routing.tables"):
         return
-    from momlint.prove.routed.budgets.paths import TieSearch
+    from momlint.prove.routed.ties import TieSearch
 
     model, only_loops = context.model, context.checks_only_loops
     if not only_loops:

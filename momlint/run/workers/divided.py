@@ -32,11 +32,10 @@ from momlint.model.bridged.form import BridgedNetwork
 from momlint.model.routed.arcs import is_two_way, known_connected
 from momlint.model.routed.blocks import blocks
 from momlint.model.routed.form import Overlay
-from momlint.model.routed.questions import RoutingQuery
+from momlint.model.routed.questions import InParts, PartSolver, RoutingQuery
 from momlint.model.topology.takeover import Takeovers
 from momlint.model.units import first_file
 from momlint.prove.bridged.loops.shards import Searcher
-from momlint.prove.routed.requests import InParts, PartSolver
 from momlint.run.workers.choose import case_seconds, path_seconds
 from momlint.run.workers.files import check_on_worker
 from momlint.run.workers.pool import ChildSupervisor, ask_supervisor, packed, unpacked

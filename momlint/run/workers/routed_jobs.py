@@ -36,6 +36,7 @@ from momlint.model.routed.questions import (
     DestinationQuery,
     DestinationReport,
     Kind,
+    PartSolver,
     QueryProved,
     QueryUndecided,
     Refuted,
@@ -55,7 +56,7 @@ from momlint.prove.routed.destinations import check_destinations
 from momlint.prove.routed.graph.engine import GraphEngine
 from momlint.prove.routed.graph.latency import Timings, timings
 from momlint.prove.routed.reductions import SweepKind, SweepResult, sweep, undecided_sweep
-from momlint.prove.routed.requests import PartSolver, decide_routing
+from momlint.prove.routed.requests import decide_routing
 from momlint.run.workers.work import BlockWork, UnitFault, Work
 from momlint.solvers.routed import SmtEngine
 from momlint.solvers.routed.budgets import refuted

@@ -22,9 +22,8 @@ import numpy as np
 from momlint.base.decimals import written
 from momlint.base.errors import InternalError
 from momlint.base.rendering import template
-from momlint.model.routed.budgets import Arc, Budget, BudgetModel, BudgetQuery, Server
+from momlint.model.routed.budgets import Arc, Budget, BudgetModel, BudgetQuery, PathTree, Server
 from momlint.model.routed.questions import WrongWitness
-from momlint.prove.routed.budgets.trees import PathTree
 from momlint.solvers.choose import open_session
 from momlint.solvers.routed.script_data import ScenarioChoice, UplinkChoice, conjunction, disjunction
 from momlint.solvers.sessions import Some

@@ -34,11 +34,10 @@ from momlint.solvers.routed.budgets import check_stubs
 from momlint.solvers.routed.script_data import conjunction, disjunction
 
 if TYPE_CHECKING:
+    from momlint.model.routed.budgets import BoundRow, LengthClaim
     from momlint.model.routed.questions import Labels
     from momlint.model.topology.resolved import Topology
     from momlint.model.topology.takeover import Role
-    from momlint.prove.routed.budgets.paths import LengthClaim
-    from momlint.prove.routed.budgets.trees import BoundRow
 
 
 #: The most cases in one script.

@@ -42,11 +42,11 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.model.failures import Failure
-    from momlint.model.routed.budgets import Budget, BudgetModel, BudgetQuery, UplinkGoal
+    from momlint.model.routed.budgets import Budget, BudgetModel, BudgetQuery, LengthWitness, UplinkGoal
     from momlint.model.routed.form import Overlay
     from momlint.model.routed.questions import CutClaim, Verdict
     from momlint.model.topology.resolved import Topology
-    from momlint.prove.routed.budgets.paths import LengthWitness, LongestPaths
+    from momlint.prove.routed.budgets.paths import LongestPaths
     from momlint.prove.routed.requests import Distributor
     from momlint.solvers.routed.cases import CaseShapes
     from momlint.solvers.routed.delivery import Senders

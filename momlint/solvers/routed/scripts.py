@@ -55,7 +55,7 @@ import numpy as np
 from momlint.base.rendering import template
 from momlint.model.routed.arrays import ValueIndex, among, distinct, segment_starts
 from momlint.model.routed.form import NO_HOP, Packing, marked
-from momlint.prove.routed.next_hops.paths import Subtrees, Upstream
+from momlint.model.routed.subtrees import Subtrees, Upstream
 from momlint.solvers.routed.script_data import CutScript, PathScript, ScriptHop, ScriptMoves, SourceNodes, colour_lists
 
 if TYPE_CHECKING:

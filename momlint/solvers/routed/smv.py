@@ -28,10 +28,10 @@ from momlint.base.rendering import template
 from momlint.model.formulas.reading import resolve
 from momlint.model.formulas.syntax import BrokerUp, Formula, FormulaError, VariableIn, atoms, parse
 from momlint.model.formulas.vocabulary import FailoverClient, SpecVocabulary, ends_of
+from momlint.model.routed.failover_properties import takeover_properties
 from momlint.model.routed.needs import ExemptColours
 from momlint.model.routed.questions import QueryProved, QueryUndecided, Refuted
 from momlint.model.routed.tables import Moves, moves
-from momlint.prove.routed.specifications.formulas import takeover_properties
 from momlint.solvers.nusmv import DEFAULT_MEMORY, CheckedSpec, TimedOut, find_nusmv, run
 from momlint.solvers.sessions import GaveUp
 from momlint.solvers.smv_formulas import (
@@ -48,8 +48,8 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.model.routed.form import Overlay
+    from momlint.model.routed.forwarding_rules import Case, ForwardingRules
     from momlint.model.routed.questions import RoutingQuery, Verdict
-    from momlint.prove.routed.forwarding_rules import Case, ForwardingRules
     from momlint.solvers.nusmv import NusmvTrace
 
 
@@ -465,7 +465,7 @@ def super_paths_in_every_colour(overlay: Overlay) -> NDArray[np.bool_] | None:
     Proving these in every colour proves all pairs. Return None, meaning all pairs, if computing the mask would cost
     more than it saves.
     """
-    from momlint.prove.routed.reductions import super_paths
+    from momlint.model.routed.super_paths import super_paths
 
     if overlay.colours * overlay.n**2 > MAX_SUPER_PATH_WORK:
         return None

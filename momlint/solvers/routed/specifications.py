@@ -24,8 +24,8 @@ from momlint.model.formulas.syntax import (
 if TYPE_CHECKING:
     from momlint.model.formulas.vocabulary import SpecVocabulary
     from momlint.model.routed.form import Overlay
+    from momlint.model.routed.forwarding_rules import ForwardingRules
     from momlint.model.routed.tables import Moves
-    from momlint.prove.routed.forwarding_rules import ForwardingRules
 
 #: The limits of a script: its brokers, and its next hops in all colours.
 _MAX_BROKERS, _MAX_HOPS = 20, 20_000

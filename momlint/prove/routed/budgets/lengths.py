@@ -36,13 +36,22 @@ from momlint.base.phrasing import phrase
 from momlint.base.steps import add_steps
 from momlint.model.failures import NOTHING_FAILED, Failure
 from momlint.model.routed.arcs import Elements
-from momlint.model.routed.budgets import Arc, Budget, BudgetModel, Measure, Route
+from momlint.model.routed.budgets import (
+    Arc,
+    Budget,
+    BudgetModel,
+    LengthChecker,
+    LengthClaim,
+    LengthWitness,
+    Measure,
+    PathTree,
+    Route,
+)
 from momlint.model.routed.questions import Case, Cases, Enclosure, FailedIndices, Labels, Path
 from momlint.model.topology.resolved import Tolerate
 from momlint.model.topology.takeover import targets_of
 from momlint.prove.routed.budgets.longest import Choices, Towards
-from momlint.prove.routed.budgets.paths import LengthChecker, LengthClaim, LengthWitness
-from momlint.prove.routed.budgets.trees import PathTree, TwinRoutes, Twins, classes_of
+from momlint.prove.routed.budgets.trees import TwinRoutes, Twins, classes_of
 from momlint.prove.routed.cases import (
     NO_FAILURE,
     NOTHING,

@@ -17,9 +17,9 @@ import numpy as np
 
 from momlint.model.failures import NOTHING_FAILED, Failure
 from momlint.model.routed import blocks
-from momlint.model.routed.budgets import Arc, Budget, BudgetModel, Measure, Server
+from momlint.model.routed.budgets import Arc, BoundRow, Budget, BudgetModel, Measure, PathTree, Server
 from momlint.model.routed.form import NO_ROW
-from momlint.prove.routed.budgets.trees import BoundRow, Bypasses, PathTree
+from momlint.prove.routed.budgets.trees import Bypasses
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray

@@ -36,13 +36,14 @@ from momlint.model.routed.arcs import NeighbourHops
 from momlint.model.routed.arrays import ValueIndex, distinct, ramp, segment_starts
 from momlint.model.routed.blocks import LinkData
 from momlint.model.routed.form import NO_HOP, NO_ROW, Overlay, Packing, in_common_unit, marked
+from momlint.model.routed.needs import placed
 from momlint.model.routed.tables import NEVER
-from momlint.model.topology.takeover import ROLES, Role, Takeovers, server_of
+from momlint.model.topology.takeover import ROLES, Takeovers, server_of
 from momlint.prove.routed.next_hops.routing import path_steps, walk, with_routes
 
 if TYPE_CHECKING:
+    from momlint.model.routed.tables import MessagePath
     from momlint.model.topology.resolved import Topology
-    from momlint.prove.routed.next_hops.routing import MessagePath
 
 
 #: The maximum number of elements in a temporary array.
@@ -362,42 +363,6 @@ def _merged(
     in_colour = Packing(overlay.colours)  # packs (pair, colour)
     packed = [distinct(in_colour.pack(pair, colour)) for pair, colour in parts]
     return in_colour.split(distinct(np.concatenate(packed)))
-
-
-def placed(
-    overlay: Overlay,
-    colour: NDArray[np.int64],
-    broker: NDArray[np.int32],
-    takeover: Takeovers | None,
-    role: Role,
-) -> NDArray[np.int32]:
-    """Return the broker that serves one role of each `broker` in the corresponding `colour`, or -1 (int32).
-
-    Clients use their own broker if it is up, and otherwise its first live failover target. Failover is not transitive.
-    The result depends only on the colour, so clients return as soon as their broker recovers.
-    """
-    at = broker.astype(np.int32)
-    displaced = np.flatnonzero(overlay.failed_broker[colour, broker])
-    of_role = {failed: entry.of(role) for failed, entry in (takeover or {}).items()}
-    max_targets = max(map(len, of_role.values()), default=0)
-    targets = np.full((overlay.n, max_targets), -1, np.int32)
-    for failed, candidates in of_role.items():
-        targets[failed, : len(candidates)] = candidates
-    at[displaced] = -1
-    for turn in range(max_targets):
-        waiting = displaced[at[displaced] < 0]
-        offered = targets[broker[waiting], turn]
-        alive = (offered >= 0) & ~overlay.failed_broker[colour[waiting], np.maximum(offered, 0)]
-        at[waiting[alive]] = offered[alive]
-    return at
-
-
-def placed_ends(
-    overlay: Overlay, colour: NDArray[np.int64], source: NDArray[np.int32], dest: NDArray[np.int32], takeover: Takeovers
-) -> tuple[NDArray[np.int32], NDArray[np.int32]]:
-    """Return the brokers that serve the publishers of each `source` and the subscribers of each `dest`, or -1."""
-    publishing = placed(overlay, colour, source, takeover, "publishers")
-    return publishing, placed(overlay, colour, dest, takeover, "subscribers")
 
 
 def _follow_in_colour(

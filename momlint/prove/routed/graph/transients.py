@@ -23,7 +23,7 @@ from momlint.model.routed.arcs import NeighbourHops
 from momlint.model.routed.arrays import distinct, ramp, run_numbers, segment_starts
 from momlint.model.routed.blocks import DestinationBlock, LinkData, blocks, towards
 from momlint.model.routed.form import NO_HOP, Keys, Overlay
-from momlint.prove.routed.next_hops.paths import Subtrees, Upstream
+from momlint.model.routed.subtrees import Subtrees, Upstream
 from momlint.prove.routed.next_hops.routing import entry, live_arc
 
 if TYPE_CHECKING:

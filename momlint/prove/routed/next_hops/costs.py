@@ -42,8 +42,9 @@ from momlint.model.routed.arrays import ValueIndex, distinct, run_numbers, segme
 from momlint.model.routed.blocks import DeadHops, DestinationBlock, LinkData
 from momlint.model.routed.blocks import towards as columns_towards
 from momlint.model.routed.form import NO_HOP, ExactCosts, Overlay, exact_costs
+from momlint.model.routed.subtrees import Subtrees, Upstream
 from momlint.model.routed.tables import hops_towards, only_along, sum_along, upstream
-from momlint.prove.routed.next_hops.paths import Subtrees, Upstream, are_least, towards
+from momlint.prove.routed.next_hops.paths import are_least, towards
 from momlint.prove.routed.next_hops.routing import cheapest_live_arcs, entries
 
 #: Limits on memory: the entries that one batch tests for a cheaper hop, and the elements of one temporary array.

@@ -18,7 +18,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 from heapq import heappop, heappush
-from typing import Any, Literal, NamedTuple, TypeAlias
+from typing import Any, NamedTuple, TypeAlias
 
 import numpy as np
 from numpy.typing import NDArray
@@ -27,10 +27,8 @@ from momlint.base.progress import announce_step
 from momlint.model.routed.arcs import NeighbourHops, dead_arcs, live_arcs
 from momlint.model.routed.arrays import distinct
 from momlint.model.routed.form import NO_HOP, NO_ROW, Overlay, exact_costs, limit_entries, partial_table
-from momlint.model.routed.tables import NEVER
+from momlint.model.routed.tables import NEVER, MessagePath
 from momlint.prove.routed.next_hops.paths import healed_deltas, solve
-
-End = Literal["arrived", "stopped", "looped"]
 
 Brokers: TypeAlias = "Sequence[int] | NDArray[np.integer]"
 
@@ -169,21 +167,6 @@ class Towards:
         if self.overlay.transit is None:
             return neighbours
         return {hop: cost for hop, cost in neighbours.items() if self._onward(hop, dest)}
-
-
-@dataclass(frozen=True, slots=True)
-class MessagePath:
-    """The path that one message takes.
-
-    `brokers` lists the visited brokers from the source. A loop ends with the first repeated broker: ``(1, 3, 1)``.
-    `rows` holds the route used for each hop, plus one if the message was dropped; `NO_ROW` marks a computed or missing
-    entry. `refused` is the unusable next hop that stopped the message, or `NO_HOP`.
-    """
-
-    brokers: tuple[int, ...]
-    rows: tuple[int, ...]
-    end: End
-    refused: int = NO_HOP
 
 
 def entry(overlay: Overlay, colour: int, dest: int, loc: int) -> tuple[int, int]:

@@ -13,9 +13,10 @@ from hypothesis import strategies as st
 
 from momlint.model.formulas.systems import SpecFalse, SpecTrue
 from momlint.model.formulas.vocabulary import SpecVocabulary, TopicEnds
+from momlint.model.routed.failover_properties import takeover_properties
 from momlint.model.topology.takeover import FailoverTargets
 from momlint.prove.routed.specifications.checking import decide_spec
-from momlint.prove.routed.specifications.formulas import decide_ltl, takeover_properties
+from momlint.prove.routed.specifications.formulas import decide_ltl
 from momlint.solvers.nusmv import run
 from momlint.solvers.routed.smv import OwnSpec, render_takeover
 from tests.prove.routed.engines.nusmv import nusmv

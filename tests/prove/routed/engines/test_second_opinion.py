@@ -4,6 +4,7 @@ import pytest
 
 import momlint
 from momlint.model.routed import budgets
+from momlint.model.routed.needs import placed
 from momlint.model.topology.takeover import FailoverTargets
 from momlint.prove.routed import cases, listed_failures
 from momlint.prove.routed.budgets import trees
@@ -56,7 +57,7 @@ brokers: [a, b, c]
 links: [{between: [a, b], cost: 2}, [a, c], [c, b]]
 topics: {t: {publishers: [a], subscribers: [b], max_hops: 1}}
 """
-PLACED = latency.placed
+PLACED = placed
 
 
 def confirmation(report):

@@ -9,6 +9,7 @@ from momlint.model.formulas.reading import resolve
 from momlint.model.formulas.syntax import parse
 from momlint.model.formulas.systems import SpecFalse, SpecTrue
 from momlint.model.formulas.vocabulary import SpecVocabulary, names_of
+from momlint.model.routed.failover_properties import takeover_properties
 from momlint.model.routed.form import Overlay
 from momlint.model.routed.questions import QueryProved, Refuted
 from momlint.model.routed.tables import moves
@@ -16,7 +17,7 @@ from momlint.model.topology import Topology, load_source
 from momlint.prove.routed.graph.engine import GraphEngine
 from momlint.prove.routed.next_hops.build import build_overlay
 from momlint.prove.routed.specifications.checking import decide_spec
-from momlint.prove.routed.specifications.formulas import decide_ltl, takeover_properties
+from momlint.prove.routed.specifications.formulas import decide_ltl
 from momlint.solvers.nusmv import CheckedSpec, run
 from momlint.solvers.routed import SmtEngine
 from momlint.solvers.routed.smv import OwnSpec, SmvEngine, render_addresses, render_overlay, render_takeover

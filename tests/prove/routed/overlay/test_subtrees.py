@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from momlint.model.routed.form import NO_HOP
-from momlint.prove.routed.next_hops.paths import Subtrees, Upstream
+from momlint.model.routed.subtrees import Subtrees, Upstream
 from tests.support.budget import seeds
 
 

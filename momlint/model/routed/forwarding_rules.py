@@ -1,0 +1,35 @@
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
+
+
+class Case(NamedTuple):
+    """If each variable in `conditions` has one of its values, the result is any of `values`, or the variable `copy`."""
+
+    conditions: Mapping[str, Sequence[int]]
+    values: Sequence[int] = ()
+    copy: str | None = None
+
+
+class ForwardingRules(NamedTuple):
+    """The cases of each variable, of which the last always applies, and those of the next hop.
+
+    The `edge_hops` come first. Otherwise ``dest_hub`` passes the message to ``dest_broker``, and then `ties` apply.
+    """
+
+    variables: Mapping[str, Sequence[Case]]
+    edge_hops: Sequence[Case]
+    ties: Sequence[Case]
+
+    def at(self, broker: int) -> tuple[list[Case], list[Case]]:
+        """Return the `edge_hops` and the `ties` that can apply at one broker."""
+        return (
+            [case for case in self.edge_hops if broker in case.conditions.get("loc", [broker])],
+            [case for case in self.ties if broker in case.conditions["loc"]],
+        )
+
+    @property
+    def is_empty(self) -> bool:
+        """Return whether every message follows the overlay from ``src`` to ``dest``."""
+        return not (self.edge_hops or self.ties) and all(len(cases) == 1 for cases in self.variables.values())

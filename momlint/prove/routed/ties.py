@@ -1,0 +1,121 @@
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator
+from typing import TYPE_CHECKING, NamedTuple
+
+import numpy as np
+
+from momlint.model.routed.budgets import BudgetModel, Server
+from momlint.prove.routed.budgets.longest import PathSearch, Towards, failed_in, first_colour
+from momlint.prove.routed.next_hops.routing import walk
+
+if TYPE_CHECKING:
+    from numpy.typing import NDArray
+
+    from momlint.model.routed.form import Overlay
+
+
+class LosingTie(NamedTuple):
+    """A `lost` path of a route in one colour, and momlint's `own` path. `home` holds its ends before failover.
+
+    If the message loops, the last broker of `lost` occurs twice. `detours` lists the brokers on that path whose static
+    route leaves the shortest paths. The own path reaches `dest`, unless only loops count.
+    """
+
+    colour: int
+    home: tuple[int, int]
+    dest: int
+    lost: tuple[int, ...]
+    own: tuple[int, ...]
+    detours: tuple[int, ...]
+
+    @property
+    def loops(self) -> bool:
+        """Return whether the message returns to a broker."""
+        return self.lost[-1] in self.lost[:-1]
+
+
+class TieSearch:
+    """The search over the given `colours` of an overlay. With `only_loops`, a dropped message is no loss."""
+
+    def __init__(
+        self, model: BudgetModel, overlay: Overlay, colours: NDArray[np.int32], *, only_loops: bool = False
+    ) -> None:
+        self._model = model
+        self._only_loops = only_loops
+        self._overlay = overlay
+        self._paths = PathSearch(model, overlay, colours)
+        #: The brokers whose fixed next hop may fail. One with a single neighbour has no choice and relays nothing.
+        self._exposed: set[int] = set()
+        if not model.topology.heals and not only_loops:
+            may_fail = np.asarray(overlay.failed_link.any(axis=0))[overlay.arc_link]
+            may_fail |= np.asarray(overlay.failed_broker.any(axis=0))[overlay.arc_head]
+            for broker in overlay.arc_tail[may_fail].tolist():
+                if len(model.hops[broker]) > 1 or not model.is_stub[broker]:
+                    self._exposed.add(broker)
+
+    def losing_ties(self, sources: NDArray[np.int32], dests: NDArray[np.int32]) -> Iterator[LosingTie]:
+        """Yield one example for each pair of brokers that serves one of the given routes and depends on a tie."""
+        subscribers_at: dict[int, list[Server]] = defaultdict(list)
+        for subscriber in self._model.servers_of(sorted(set(dests.tolist())), "subscribers"):
+            subscribers_at[subscriber.broker].append(subscriber)
+        for dest, subscribers in subscribers_at.items():
+            suspects = self._suspects(dest)
+            if not suspects:
+                continue
+            towards = Towards(self._model, dest)
+            for subscriber in subscribers:
+                homes = sources[dests == subscriber.home].tolist()
+                colours = self._paths.serving(subscriber)
+                if len(suspects) <= len(homes):
+                    colours = self._losing_colours(towards, suspects, colours)
+                if colours:
+                    yield from self._ties_towards(towards, homes, subscriber, colours)
+
+    def _suspects(self, dest: int) -> set[int]:
+        """Return the brokers that may lose a message after a tie. Each such message passes one of them."""
+        model, suspects = self._model, set(self._exposed)
+        if dest in model.hub_routed and model.is_edge[dest]:
+            hubs = {hub for hub, _ in model.uplinks(dest, "subscribers")}
+            for hub in hubs:
+                suspects.update(broker for broker in model.static_routes.get(hub, ()) if not model.is_stub[broker])
+            return suspects.union(model.edge_rows.get(dest, ()))
+        static = model.static_routes.get(dest, {})
+        for broker in static:
+            senders = {arc.tail for arc in model.arcs_into[broker]} - {dest}
+            may_be_chosen = model.withdraws_routes or not senders <= static.keys()
+            if may_be_chosen and not model.is_stub[broker]:
+                suspects.add(broker)
+        return suspects
+
+    def _losing_colours(self, towards: Towards, brokers: Iterable[int], colours: int) -> int:
+        """Return those `colours` in which a message from one of some brokers may be lost."""
+        losing = 0
+        for broker in brokers:
+            for part, choices in self._paths.divided(towards, broker, colours & self._paths.working(broker) & ~losing):
+                if choices.lost_path(only_loops=self._only_loops) is not None:
+                    losing |= part
+        return losing
+
+    def _ties_towards(
+        self, towards: Towards, homes: Iterable[int], subscriber: Server, colours: int
+    ) -> Iterator[LosingTie]:
+        for publisher in self._model.servers_of(homes, "publishers"):
+            if towards.dest in self._model.hub_routed and self._model.has_uplink_choice(publisher.broker, towards.dest):
+                continue  # MOM308 follows the ties behind each uplink.
+            for part, choices in self._paths.divided(
+                towards, publisher.broker, colours & self._paths.serving(publisher)
+            ):
+                may_arrive = any(arc.head == towards.dest for arcs in choices.steps.values() for arc in arcs)
+                lost = choices.lost_path(only_loops=self._only_loops) if may_arrive or self._only_loops else None
+                if lost is None:
+                    continue
+                colour = first_colour(part)
+                own = walk(self._overlay, colour, publisher.broker, towards.dest)
+                # Other rules report the path that momlint itself chooses.
+                if own.end == "arrived" or (self._only_loops and own.end != "looped"):
+                    detours = towards.detours(lost, failed_in(self._overlay, colour))
+                    home = publisher.home, subscriber.home
+                    yield LosingTie(colour, home, towards.dest, lost, tuple(own.brokers), detours)
+                    break
