@@ -1,4 +1,4 @@
-"""Results flow through return values: no file writes into an analyser's context, and a query has no effect."""
+"""Results flow through return values: no file writes into an analyser's context, and no function into a record."""
 
 from __future__ import annotations
 
@@ -7,7 +7,16 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.conventions.writes import changed_objects, path_of, queries_that_write, source_trees, written_arguments
+from tests.conventions.writes import (
+    BUILDERS_AND_CACHES,
+    PROVING_PACKAGES,
+    changed_objects,
+    functions_that_write_records,
+    path_of,
+    source_trees,
+    written_arguments,
+    written_records,
+)
 
 #: The source calls an analyser's context by these names.
 CONTEXT_NAMES = frozenset({"context", "_context", "whole", "_whole", "restricted"})
@@ -18,26 +27,15 @@ CONTEXTS = {
     "prove/routed/evidence.py": "EngineResults",
     "prove/routed/places.py": "SourceMap",
 }
-#: The functions that say "Return" and write into an argument, each with its reason.
-EXCEPTIONS = {
-    "prove/bridged/deliveries/subscriptions.py: _unproved": "It counts a reduction. No result reads the count.",
-    "prove/bridged/loops/shards.py: search_regions": "It counts a reduction in the same way.",
-    "prove/bridged/failures/colours.py: Bases._ask": "It caches its answer in the base that it is about.",
-    "prove/bridged/failures/colours.py: Bases._exempt": "It caches the chains in the base that has them.",
-    "prove/bridged/graph/classes.py: Classes._decided": "It caches its answer in the class that it is about.",
-    "tools/simulation/brokers.py: Handler.targets": "It caches its answer in the job that it is about.",
-    "prove/routed/budgets/longest.py: Towards.static_row": (
-        "It notes the elements that it reads. Returning them would build two sets for each hop of each path."
-    ),
-    "plan/mosquitto/brokers.py: _bridge_or_none": "It is a step of building the plan that it gets.",
-}
 
 
 def context_fields() -> set[str]:
     """Return the attributes and properties of the contexts."""
     fields = set()
     for module, name in CONTEXTS.items():
-        (context,) = (node for node in source_trees()[module].body if getattr(node, "name", "") == name)
+        (context,) = (
+            node for node in source_trees(*PROVING_PACKAGES)[module].body if getattr(node, "name", "") == name
+        )
         for node in context.body:
             if isinstance(node, ast.FunctionDef):
                 fields.add(node.name)
@@ -64,16 +62,33 @@ def written_fields(tree: ast.AST, fields: set[str]) -> Iterator[str]:
 def test_no_other_file_writes_a_field_of_a_context() -> None:
     fields = context_fields()
     assert {"outcomes", "request", "ask", "selects", "topology"} <= fields
-    modules = (module for module in source_trees() if module.startswith("analysers/") and module not in CONTEXTS)
-    written = {module: [*written_fields(source_trees()[module], fields)] for module in modules}
+    modules = (module for module in source_trees(*PROVING_PACKAGES) if module not in CONTEXTS)
+    written = {module: [*written_fields(source_trees(*PROVING_PACKAGES)[module], fields)] for module in modules}
     assert {module: found for module, found in written.items() if found} == {}
 
 
 @pytest.mark.slow
-def test_a_function_that_says_return_writes_into_no_argument() -> None:
-    """Return the new data, and let the caller record it. If the function is an action, say what it does instead."""
-    assert len(EXCEPTIONS) <= 10
-    assert {name: written for name, written in queries_that_write().items() if name not in EXCEPTIONS} == {}
+def test_no_function_writes_into_a_record_that_it_was_given() -> None:
+    """Return the new data, and let the caller record it."""
+    assert functions_that_write_records() == {}
+
+
+@pytest.mark.slow
+def test_each_builder_and_cache_is_a_class() -> None:
+    trees = source_trees(*PROVING_PACKAGES, "model/bridged", "model/routed").values()
+    assert BUILDERS_AND_CACHES.keys() <= {
+        node.name for tree in trees for node in tree.body if isinstance(node, ast.ClassDef)
+    }
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize(
+    ("annotation", "is_record"),
+    [("Proof", True), ("Proof | None", True), ("list[Draft]", True), ("Ledger", False), ("dict[int, Proof]", False)],
+)
+def test_the_type_of_an_argument_decides_and_not_the_docstring(annotation: str, is_record: bool) -> None:
+    (function,) = ast.parse(f"def act(given: {annotation}):\n    'Fill `given`.'\n    given[0] = 1").body
+    assert written_records(function) == ({"given"} if is_record else set())
 
 
 @pytest.mark.every_case

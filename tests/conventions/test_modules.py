@@ -24,7 +24,7 @@ def test_no_cycle_between_modules(graph) -> None:
 @pytest.mark.slow
 def test_no_cycle_between_folders(graph) -> None:
     folders = module_graph.folders(graph)
-    assert {"momlint", "momlint.analysers.routed", "momlint.analysers.routed.checks"} <= set(folders)
+    assert {"momlint", "momlint.prove.routed", "momlint.prove.routed.graph"} <= set(folders)
     for folder in folders:
         assert list(module_graph.cycles(module_graph.by_folder(graph, folder))) == [], folder
 

@@ -7,6 +7,7 @@ for one of them, and not into another function.
 from __future__ import annotations
 
 import ast
+import re
 from collections.abc import Iterator
 from functools import cache
 
@@ -29,12 +30,27 @@ _CHANGING_PREFIXES = ("leave_", "record_")
 #: ``+=`` and the like change an argument with one of these types in place.
 _CONTAINERS = ("list", "set", "dict", "Counter", "deque", "defaultdict")
 
+PROVING_PACKAGES = ("prove", "solvers", "rules")
+#: The types that exist to be filled, besides the plain containers. The result of a search or a stage is not one.
+BUILDERS_AND_CACHES = {
+    "Ledger": "collects the conclusions of one stage",
+    "QueryRunner": "counts the queries, and collects the unanswered ones",
+    "CaseShapes": "collects the cases of one SMT script",
+    "ToleranceQuery": "collects the goals and faults of one query",
+    "ShardResult": "collects the topic classes of one shard",
+    "TopicClass": "caches the states that the searches of one class reach",
+    "Outcomes": "caches the searches of one scenario",
+    "EngineResults": "caches the answers of the routed engines",
+    "SolverContext": "caches the symbols of a z3 context",
+}
+
 
 @cache
-def source_trees() -> dict[str, ast.Module]:
-    """Return the syntax tree of each module, by its path below ``momlint/``."""
+def source_trees(*packages: str) -> dict[str, ast.Module]:
+    """Return the syntax tree of each module of some packages, by its path below ``momlint/``."""
     source = CHECKOUT / "momlint"
-    return {file.relative_to(source).as_posix(): ast.parse(file.read_bytes()) for file in sorted(source.rglob("*.py"))}
+    files = sorted(file for package in packages for file in (source / package).rglob("*.py"))
+    return {file.relative_to(source).as_posix(): ast.parse(file.read_bytes()) for file in files}
 
 
 def functions(node: ast.AST, prefix: str = "") -> Iterator[tuple[str, Function]]:
@@ -90,20 +106,35 @@ def written_arguments(function: Function) -> set[str]:
         elif isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store) and node not in augmented:
             rebound_at[node.id] = min(node.lineno, rebound_at.get(node.id, node.lineno))
     for changed in changed_objects(function):
-        written.update((name, changed.lineno) for name in path_of(changed)[:1])
+        path = path_of(changed)
+        # A context holds the `QueryRunner`, which records through its own methods.
+        if path[1:] != ["ask"] or not isinstance(changed.ctx, ast.Load):
+            written.update((name, changed.lineno) for name in path[:1])
     return {name for name, line in written if name in types and line <= rebound_at.get(name, line)}
 
 
-def says_return(function: Function) -> bool:
-    """Return whether the docstring of a function starts with "Return"."""
-    return (ast.get_docstring(function, clean=False) or "").startswith("Return")
+def written_records(function: Function) -> set[str]:
+    """Return the written arguments of a function, apart from its builders and caches."""
+    types = {node.arg: node.annotation for node in ast.walk(function.args) if isinstance(node, ast.arg)}
+    return {name for name in written_arguments(function) if not _is_filled(types[name])}
 
 
-def queries_that_write() -> dict[str, set[str]]:
-    """Return the written arguments of each function that says "Return", by ``path: name``."""
+def _is_filled(annotation: ast.expr | None) -> bool:
+    """Return whether an argument of this type exists to be filled. A container of findings never does."""
+    names = re.findall(r"\w+", ast.unparse(annotation)) if annotation else [""]
+    return names[0] in (*_CONTAINERS, "NDArray", *BUILDERS_AND_CACHES) and "Draft" not in names
+
+
+def functions_that_write_records() -> dict[str, set[str]]:
+    """Return the records that each function of the prover, the solvers and the rules writes into, by ``path: name``."""
     found = {}
-    for module, tree in source_trees().items():
+    for module, tree in source_trees(*PROVING_PACKAGES).items():
         for name, function in functions(tree):
-            if says_return(function) and (arguments := written_arguments(function)):
-                found[f"{module}: {name}"] = arguments
+            if records := written_records(function):
+                found[f"{module}: {name}"] = records
     return found
+
+
+if __name__ == "__main__":
+    for place, arguments in functions_that_write_records().items():
+        print(place, *sorted(arguments))
