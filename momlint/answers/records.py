@@ -13,22 +13,25 @@ Only `Sharing` concerns routed topologies. In a bridged one, a message has many 
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+import math
+from collections import Counter, defaultdict
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
+from fractions import Fraction
 from functools import cache
-from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Final, Literal, NamedTuple, Protocol, TypeAlias
 
 from momlint.base.components import strong_components
+from momlint.findings.change_records import Overrun
 from momlint.model.facts.grants import first_broken
-from momlint.model.failures import Damage, Status
+from momlint.model.failures import Failure, Move, Scenario, Uplink
 
 if TYPE_CHECKING:
-    from momlint.findings import Place
+    from momlint.findings import Place, Witness
     from momlint.findings.change_records import TopicDescription
     from momlint.model.facts.clients import ClientCondition, ClientHop, ClientName
-    from momlint.model.facts.stores import Location
-    from momlint.model.failures import Hop, RouteAnswer, Stop, Walk
-    from momlint.model.topology.resolved import Topic, Topology
+    from momlint.model.facts.stores import Location, Store
+    from momlint.model.topology.resolved import QueueSubscriber, Topic, Topology
+    from momlint.model.topology.resolved_clients import ClientEnd
 
 
 #: The reasons why a link does not forward a message.
@@ -47,6 +50,43 @@ REASONS = {
     "renamed": "the link rewrites the topic",
 }
 Outcome: TypeAlias = Literal["gets", "may-get", "refused"]
+
+
+#: The default time limit of one search for a command, in seconds.
+ANSWER_SECONDS = 60.0
+
+#: - ``holds``: each message arrives, within its budgets.
+#: - ``late``: each message arrives, but some exceed a budget.
+#: - ``lost``: some message does not arrive.
+#: - ``in doubt``: the result depends on a tie or a choice that the input does not decide.
+#: - ``exempt``: the topology accepts the loss in this scenario. No links join the ends, or the route is unbound.
+#: - ``down``: an end has failed, and no broker takes over its clients.
+#: - ``blocked``, ``leaks``: no message, or some message, takes a forbidden route.
+Status: TypeAlias = Literal["holds", "late", "lost", "in doubt", "exempt", "down", "blocked", "leaks"]
+#: The statuses that fail a requirement.
+VIOLATIONS: Final = frozenset[Status]({"late", "lost", "leaks"})
+End: TypeAlias = Literal["arrived", "stopped", "looped"]
+
+StopReason: TypeAlias = Literal[
+    "loop",
+    "cut",
+    "failed",
+    "broker-failed",
+    "no-route",
+    "no-link",
+    "filter",
+    "denied",
+    "transit",
+    "hops",
+    "demand",
+    "split",
+    "visited",
+    "once",
+    "unwanted",
+    "choice",
+    "client",
+    "store",
+]
 
 
 class ViolatedRoutes(NamedTuple):
@@ -283,6 +323,131 @@ class Explanation(NamedTuple):
     crossings: Sequence[Crossing] = ()
 
 
+class Hop(NamedTuple):
+    """One step of a message. `link` is -1 if there is none. `place` is its routing entry or filter, unless computed."""
+
+    tail: int
+    head: int
+    link: int
+    place: Place | None = None
+
+
+class Stop(NamedTuple):
+    """Why a message for `goal` gets no further than `broker`. `hop` is the step that it cannot take, if any."""
+
+    reason: StopReason
+    broker: int
+    goal: int
+    hop: Hop | None = None
+    #: The line to blame. A client or a store has a `location` in its own file instead.
+    place: Place | None = None
+    location: Location | None = None
+    #: A clause that describes the fault of a `client` or a `store`, or a name that the subscriber does not read.
+    clause: str = ""
+    client: ClientEnd | None = None
+    store: Store | None = None
+
+
+class Walk(NamedTuple):
+    """The path of one copy of a message. It arrives unless it has a `stop`. A loop ends at a repeated broker."""
+
+    source: int
+    hops: tuple[Hop, ...] = ()
+    stop: Stop | None = None
+    latency_ms: Fraction = Fraction(0)
+    #: Whether anything on the path states a time, and the number of its links that state none.
+    is_timed: bool = False
+    untimed_links: int = 0
+    overruns: tuple[Overrun, ...] = ()
+    #: The name of the message at the last broker, in a bridged topology.
+    topic: str = ""
+    #: The choices that lead to this path. With `is_tie`, a broker breaks a tie differently from momlint.
+    uplinks: tuple[Uplink, ...] = ()
+    is_tie: bool = False
+
+    @property
+    def brokers(self) -> tuple[int, ...]:
+        """Return the brokers that the message visits."""
+        return (self.source, *(hop.head for hop in self.hops))
+
+    @property
+    def arrives(self) -> bool:
+        """Return whether the message is delivered."""
+        return self.stop is None
+
+    @property
+    def end(self) -> End:
+        """Return how the path ends."""
+        if self.stop is None:
+            return "arrived"
+        return "looped" if self.stop.reason == "loop" else "stopped"
+
+    @property
+    def attempted(self) -> tuple[Hop, ...]:
+        """Return the hops, followed by the one that the message cannot take."""
+        return self.hops if self.stop is None or self.stop.hop is None else (*self.hops, self.stop.hop)
+
+
+class RouteAnswer(NamedTuple):
+    """What happens to the messages of a route in a scenario.
+
+    `source` and `dest` serve the ends after any takeover. An end that is `down` stays at its failed broker. The first
+    of `walks` is the usual path. The others need an uplink or a tie, or carry further copies.
+    """
+
+    status: Status
+    source: int
+    dest: int
+    walks: tuple[Walk, ...] = ()
+    moves: tuple[Move, ...] = ()
+    down: tuple[int, ...] = ()
+    #: Whether no chain of working links joins the ends.
+    is_cut: bool = False
+    #: The budgets that some walk exceeds without a tie.
+    overruns: tuple[Overrun, ...] = ()
+    #: Whether no entry of the route must survive the scenario. A loss is then ``exempt``, and no budget applies.
+    is_unbound: bool = False
+
+    @property
+    def arrives(self) -> bool:
+        """Return whether the message is delivered, if the brokers break ties as momlint does."""
+        return self.status in ("holds", "late", "in doubt")
+
+    @property
+    def choices(self) -> list[Walk]:
+        """Return the path over each choice of uplinks. A route without a choice has none."""
+        return [walk for walk in self.walks if walk.uplinks and not walk.is_tie]
+
+    @property
+    def ties(self) -> list[Walk]:
+        """Return the equally short paths that lose the message or exceed a budget."""
+        return [walk for walk in self.walks if walk.is_tie]
+
+    @property
+    def worst(self) -> Walk:
+        """Return the path that shows the status best, without a tie. The answer must have a walk."""
+        usual, choices = self.walks[0], self.choices
+        for walk in (usual, *choices):
+            if not walk.arrives:
+                return walk
+        if not (choices and self.overruns):
+            return usual
+        if self.overruns[0].key == "max_hops":
+            return max(choices, key=lambda walk: len(walk.hops))
+        return max(choices, key=lambda walk: walk.latency_ms)
+
+    @property
+    def stop(self) -> Stop | None:
+        """Return why a message does not arrive, if it was sent."""
+        return self.worst.stop if self.walks else None
+
+    @property
+    def measures(self) -> tuple[int, Fraction]:
+        """Return the hops and the latency of the usual path, or the highest of all choices if the route is late."""
+        walks = (self.choices if self.overruns else ()) or self.walks[:1]
+        return max(len(walk.hops) for walk in walks), max(walk.latency_ms for walk in walks)
+
+
 class MessageAnswer(NamedTuple):
     """What happens to one message between brokers. `topic` is its name at the first one.
 
@@ -385,3 +550,121 @@ class InterestChange(NamedTuple):
     published: TopicDescription
     names: TopicDescription
     sources: tuple[str, ...]
+
+
+class Route(NamedTuple):
+    """The home brokers of a publisher and a subscriber. Without a `topic`, it stands for all that need the pair.
+
+    Only a bridged topology has clients, queues and forbidden routes. Its analyser sets `group` to find the route again.
+    """
+
+    publisher: int
+    subscriber: int
+    #: The key of an entry of ``topics``.
+    topic: str | None = None
+    sender: ClientEnd | None = None
+    receiver: ClientEnd | None = None
+    queue: QueueSubscriber | None = None
+    is_forbidden: bool = False
+    group: int = -1
+
+
+class Length(NamedTuple):
+    """The latency or the hops of a longest route. If it `is_least`, a case that was not measured may be longer."""
+
+    value: float
+    budget: float
+    unit: Literal["ms", "hops"]
+    is_least: bool = False
+
+    @property
+    def load(self) -> float:
+        """Return the share of the budget that the route uses."""
+        if not self.budget:
+            return math.inf if self.value else 1.0
+        return self.value / self.budget
+
+
+class Tally(NamedTuple):
+    """The number of a requirement's routes with each status in one scenario, their longest, and the worst of them."""
+
+    counts: Counter[Status]
+    lengths: tuple[Length, ...]
+    example: Route
+
+    def doubting(self, *statuses: Status) -> Tally:
+        """Count the routes with some statuses as in doubt."""
+        counts = self.counts.copy()
+        for status in statuses:
+            counts["in doubt"] += counts.pop(status, 0)
+        return self._replace(counts=+counts)
+
+
+class WorstFailure(NamedTuple):
+    """The tolerated failure that leaves the budgets of a requirement the least room, and the longest path in it."""
+
+    failure: Failure
+    lengths: tuple[Length, ...]
+    walk: Walk
+
+
+class StoppedStore(NamedTuple):
+    """A store at a broker that refuses writes, unless it `is_out_of_reach` because it is down or cut off.
+
+    If no path leads from a stream to its subscribers, `broker` is theirs.
+    """
+
+    broker: int
+    name: str
+    is_out_of_reach: bool = False
+
+
+class Damage(NamedTuple):
+    """The brokers that the violated routes of a scenario affect (see `momlint.answers.records`)."""
+
+    #: The number of lost routes that have no path, and their ends on the smaller side of the cut.
+    cut_routes: int = 0
+    cut_off: tuple[int, ...] = ()
+    #: Both ends of the other lost routes, and of the late ones.
+    losing: tuple[int, ...] = ()
+    late: tuple[int, ...] = ()
+    #: The brokers that a forbidden message reaches.
+    leaked_to: tuple[int, ...] = ()
+    #: The failed brokers whose clients have no working failover target, and need one.
+    stranded: tuple[int, ...] = ()
+    #: The stores that stop a route. One that fails only for that reason loses no message, so its ends are not `losing`.
+    stopped_stores: tuple[StoppedStore, ...] = ()
+    #: The brokers whose subscribers get nothing because of such a store, or because their publishers are stranded.
+    waiting: tuple[int, ...] = ()
+    #: The keys of the requirements whose messages they wait for.
+    awaited: tuple[str, ...] = ()
+    #: The failover targets that lack the earlier messages of their new subscribers. Only a finding has them.
+    empty_standbys: tuple[int, ...] = ()
+
+
+class Answers(Protocol):
+    """The answers about one topology."""
+
+    def routes(self) -> Iterator[Route]:
+        """Yield the routes that the topology requires or forbids."""
+        ...
+
+    def scenario(self, failed: Sequence[str] = (), colour: str | None = None) -> Scenario:
+        """Return a declared scenario, or else the one in which some links, brokers and groups are down."""
+        ...
+
+    def declared(self) -> list[Scenario]:
+        """Return the scenario of each declared colour."""
+        ...
+
+    def of(self, route: Route, scenario: Scenario) -> RouteAnswer:
+        """Return what happens to a route in a scenario."""
+        ...
+
+    def witnessed(self, witness: Witness) -> Scenario | None:
+        """Return the colour or the cut of a witness, or else normal operation. Return None if it has no answers."""
+        ...
+
+    def damage(self, scenario: Scenario, skipped: Container[str | None] = ()) -> Damage:
+        """Sum up the violated routes of a scenario, except those of the entries with the `skipped` keys."""
+        ...

@@ -19,8 +19,9 @@ from typing import TYPE_CHECKING, Final, TypeAlias, TypeVar
 from momlint.base.loading import load
 from momlint.checking.analysing import analyse_topologies
 from momlint.checking.options import Options
+from momlint.checking.precedence import without_superseded
 from momlint.checking.results import FileResult, TopologyFindings
-from momlint.checking.suppressions import FindingFilter, apply_ignores, report_misspelt_ignores, without_superseded
+from momlint.checking.suppressions import FindingFilter, apply_ignores, report_misspelt_ignores
 from momlint.findings import Finding, Proof, Severity, Summary
 from momlint.findings.meaning import FindingRole, Hypothesis, Meaning
 from momlint.model.opened import Opened, located_gaps, raw_gaps
@@ -124,7 +125,7 @@ def join_scenarios(result: FileResult, opened: Opened, options: Options, service
     """Keep one finding for a scenario that is empty, or that cuts routes in several topologies."""
     if not result.findings:
         return result
-    from momlint.checking.merging import with_cuts_joined, without_partly_empty
+    from momlint.checking.shared_scenarios import with_cuts_joined, without_partly_empty
 
     if opened.deployment is not None and len(opened.topologies) > 1:
         result.findings = without_partly_empty(result.findings, opened.topologies)

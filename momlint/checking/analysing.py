@@ -27,6 +27,7 @@ from momlint.base.nouns import BROKER, Noun
 from momlint.base.phrasing import counted, phrase
 from momlint.base.rule_files import rule_paths, traits_of
 from momlint.checking.options import Options, covers
+from momlint.checking.precedence import CandidateFinding, settle
 from momlint.checking.results import (
     FileResult,
     Suppressions,
@@ -38,14 +39,12 @@ from momlint.checking.results import (
     make_finding,
 )
 from momlint.checking.suppressions import (
-    CandidateFinding,
     FindingFilter,
     RowEntries,
     collect_suppressions,
     ignore_entries,
     is_kept,
     selectors_of,
-    settle,
     with_severity,
 )
 from momlint.checking.verdict import has_requirements

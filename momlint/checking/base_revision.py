@@ -20,7 +20,7 @@ from momlint.base.read_cache import ReadCache, real_path
 from momlint.base.recording import paused
 from momlint.base.search import reachable
 from momlint.base.tracing import STORE
-from momlint.checking.reading import files_of, units_of
+from momlint.checking.units import files_of, units_of
 from momlint.findings.baseline import Baseline
 from momlint.model.units import Deployment, Unit
 from momlint.readers.formats.terraform import MODULE_SUFFIXES, VARIABLE_SUFFIXES

@@ -11,31 +11,26 @@ Reduces a bridged topology to the links that work. The others stay, but forward 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
-from functools import cached_property
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from momlint.base.phrasing import fields_of, phrase, reason_of
+from momlint.base.phrasing import fields_of, phrase
+from momlint.checking.broken_links import (
+    WorkingLinks,
+    working_links_of,
+)
 from momlint.checking.results import make_finding
 from momlint.checking.suppressions import FindingFilter
 from momlint.findings import Affected, CheckedRequirement, Finding, Related, RequirementId
-from momlint.findings.catalogue import rule_name, selector_of
+from momlint.findings.catalogue import selector_of
 from momlint.findings.meaning import LinkEffect
 from momlint.findings.routes import RouteSet
 from momlint.findings.verdict import REQUIRED, Condition, Property
-from momlint.model.network.broker import stops_broker
-from momlint.model.network.faulty_links import BrokerPart, FaultyLinks, LinkPart, Part
-from momlint.model.network.lowering import Lowered
-from momlint.model.topology.load import section_place
-from momlint.model.topology.short_forms.broker_lists import KEY_OF_ROLE, broker_lists
+from momlint.model.network.faulty_links import LinkPart, Part
 
 if TYPE_CHECKING:
-    from momlint.findings import Problem, Span
-    from momlint.model.network.network import Network
-    from momlint.model.opened import Opened
     from momlint.model.topology.load import LoadedTopology
-    from momlint.model.topology.resolved import Link, Topology
 
 
 #: The search for the cause of each failed requirement repeats the check this often, and on at most this many links.
@@ -43,18 +38,6 @@ MAX_RECHECKS: Final = 40
 MAX_RECHECKED_LINKS: Final = 50_000
 #: The number of requirements or causes that a finding locates.
 _MAX_RELATED: Final = 5
-
-_SECTIONS: Final = (
-    "topics",
-    "publications",
-    "subscriptions",
-    "queues",
-    "failures",
-    "colours",
-    "colors",
-    "scenarios",
-    "specs",
-)
 
 
 class _Cause(NamedTuple):
@@ -88,7 +71,6 @@ def with_concerns(
         for index in about_links:
             concerned[index] = replace(concerned[index], concerns=frozenset())
         return concerned
-    from momlint.model.network.faulty_links import LinkPart
 
     if (links := working_links_of(loaded)) is None:
         return concerned
@@ -363,156 +345,3 @@ def _failure(causes: Sequence[Finding], lost: Sequence[CheckedRequirement], sele
         causes=tuple((other.code, other.file, other.span) for other in causes),
         is_hidden=not selection.options.selects_in(file, selector_of(finding)),
     )
-
-
-def required_lines(opened: Opened) -> set[tuple[str, int]]:
-    """Return the file and the number of each such line."""
-    lines: set[tuple[str, int]] = set()
-    for loaded in opened.topologies:
-        places = [listed.place for key in KEY_OF_ROLE.values() for listed in broker_lists(loaded.checked, key).values()]
-        for number, (source, document) in enumerate(loaded.documents):
-            if source.file in loaded.kinds:
-                continue
-            places += [section_place(number, section) for section in _SECTIONS if document.find((section,))]
-        for file, (start, end), _ in map(loaded.locate, places):
-            lines.update((file, line) for line in range(start.line, end.line + (end.column > 1)))
-    return lines
-
-
-class WorkingLinks:
-    """Relates the faults in broker configuration to the links of its topology.
-
-    If the network comes from a design, `faults` are its `momlint.model.topology.configuration.DesignedNetwork.faults`.
-    """
-
-    def __init__(
-        self, topology: Topology, network: Network, faults: Mapping[tuple[str, Span], Sequence[Problem]] | None = None
-    ) -> None:
-        self._faults = faults
-        self._topology = topology
-        self._faulty = FaultyLinks(network)
-        self._numbers = {broker.id: number for number, broker in enumerate(topology.brokers)}
-
-    def parts_of(self, fault: Finding | Problem) -> frozenset[Part]:
-        """Return the brokers, links and addresses that a fault is about."""
-        if self._faults is None:
-            return self._faulty.parts_of(fault)
-        problems = self._faults.get((fault.file or "", fault.span), ())
-        return frozenset(part for problem in problems for part in self._faulty.parts_of(problem))
-
-    def condition_of(self, finding: Finding) -> Condition:
-        """Return the condition that a finding about links is about."""
-        return self._faulty.conditions.get((finding.file, finding.span), finding.meaning.condition)
-
-    def topics_at(self, parts: Iterable[Part], *, partly: bool = False) -> set[str]:
-        """Return the entries of ``topics`` that require a delivery from or to a faulty broker among `parts`.
-
-        With `partly`, a cluster counts as faulty if one of its members is.
-        """
-        nodes = self._faulty.nodes_of(parts, partly=partly)
-        stopped = {self._numbers[node] for node in nodes if node in self._numbers}
-        if not stopped:
-            return set()
-        keys = set()
-        for topic in self._topology.topics:
-            ends = (*topic.publishers, *topic.subscribers, *(queue.broker for queue in topic.queues))
-            if topic.routes and not stopped.isdisjoint(ends):
-                keys.add(topic.name)
-        return keys
-
-    def distance(self, parts: Collection[Part]) -> int:
-        """Return the fewest hops that a required message completes before it needs one of the faulty `parts`."""
-        unreached = len(self._numbers)
-
-        def hops_to(node: str) -> int:
-            return self._distances.get(self._numbers.get(node, -1), unreached)
-
-        # The hop into a broker already needs it.
-        distances = [max(hops_to(node) - 1, 0) for node in self._faulty.nodes_of(parts)]
-        distances += (hops_to(self._faulty.links[part.link].tail) for part in parts if isinstance(part, LinkPart))
-        return min(distances, default=unreached)
-
-    @cached_property
-    def _distances(self) -> dict[int, int]:
-        heads: dict[int, list[int]] = defaultdict(list)
-        for link in self._topology.links:
-            heads[link.tail].append(link.head)
-        distances = {broker: 0 for topic in self._topology.topics for broker in topic.publishers}
-        queue = [*distances]
-        for broker in queue:
-            for head in heads[broker]:
-                if head not in distances:
-                    distances[head] = distances[broker] + 1
-                    queue.append(head)
-        return distances
-
-    @property
-    def chained(self) -> frozenset[Part]:
-        """Return the links that stand for a chain of connections. Any faulty connection may be in that chain."""
-        return frozenset(map(LinkPart, self._faulty.chained))
-
-    def without(self, parts: Iterable[Part]) -> Topology:
-        """Return the topology in which some links and addresses do not work."""
-        remaining = self._faulty.remaining({*parts})
-        links = [
-            self._reduced(link, *remaining[link.id]) if link.id in remaining else link for link in self._topology.links
-        ]
-        return replace(self._topology, links=tuple(links))
-
-    def _reduced(self, link: Link, remote: str, reachable: Sequence[str]) -> Link:
-        """Return a link that reaches only some of the nodes at its `remote` end. Without any, it forwards nothing."""
-        if not reachable:
-            return replace(link, filters=(), choice=None)  # It no longer competes for messages.
-        # The link reaches a server of each pool, and all the links of its leaf cluster must agree on which one.
-        pool_of = {name: pool for pool in link.wiring.pools for name in pool}
-        names = dict.fromkeys(server for name in reachable for server in pool_of.get(name, (name,)))
-        first, *standbys = (self._numbers[name] for name in names)
-        alternatives = ((first, tuple(standbys)),) if standbys else ()
-        if link.head == self._numbers[pool_of.get(remote, (remote,))[0]]:
-            return replace(link, head=first, alternatives=alternatives)
-        return replace(link, tail=first, alternatives=alternatives)
-
-
-def configured_network(loaded: LoadedTopology) -> Network | None:
-    """Return the broker configuration of a topology, if it has any and its links have topic filters."""
-    configuration = loaded.configuration
-    if not isinstance(configuration, Lowered) or configuration.routed or loaded.content is not None:
-        return None
-    return configuration.network
-
-
-def working_links_of(loaded: LoadedTopology) -> WorkingLinks | None:
-    """Return the relation for a topology that has broker configuration, or links with a ``kind``."""
-    if loaded.topology is None:
-        return None
-    if loaded.designed is not None:
-        return WorkingLinks(loaded.topology, *loaded.designed)
-    network = configured_network(loaded)
-    return None if network is None else WorkingLinks(loaded.topology, network)
-
-
-def without_broken_links(loaded: LoadedTopology) -> tuple[Topology, list[Problem]]:
-    """Return a topology in which the broken links forward nothing, and the faults that break them."""
-    assert loaded.topology is not None
-    if (network := configured_network(loaded)) is None:
-        return loaded.topology, []
-    faults = [problem for problem in loaded.problems if _breaks_link(problem)]
-    refusals = {
-        BrokerPart(broker.id): problem
-        for broker in network.brokers.values()
-        for problem in reversed(broker.problems)
-        if stops_broker(problem) and not problem.doubts
-    }
-    if not faults and not refusals:
-        return loaded.topology, []
-    links = WorkingLinks(loaded.topology, network)
-    located = [fault for fault in faults if links.parts_of(fault)]
-    parts = [part for fault in located for part in links.parts_of(fault)]
-    for refusal in refusals.values():
-        if refusal not in located:
-            located.append(refusal)
-    return links.without([*parts, *refusals]), located
-
-
-def _breaks_link(problem: Problem) -> bool:
-    return rule_name(problem.code).load().meaning(reason_of(problem.message)).link is LinkEffect.BROKEN

@@ -24,27 +24,21 @@ Applies suppression comments, a topology's ``ignore`` entries and the configured
 
 from __future__ import annotations
 
-import json
 import os
-import re
 from collections import defaultdict
-from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence, Set
-from dataclasses import dataclass, replace
-from functools import cached_property, partial
+from collections.abc import Iterator, Sequence, Set
+from dataclasses import replace
+from functools import cached_property
 from typing import TYPE_CHECKING
 
-from momlint.base.errors import InternalError, ReplayError
 from momlint.base.faults import FaultTrait, fault_of
 from momlint.base.phrasing import phrase
 from momlint.base.rule_files import codes_in
 from momlint.checking.options import Options, covers
-from momlint.checking.results import FileResult, FormerNames, Suppressions, add_problem, make_finding
-from momlint.findings import OWN_FAULT, Draft, Finding, Problem, Report, Severity, Span, Subject
-from momlint.findings.baseline import NEVER, Baseline, Key, is_digest
+from momlint.checking.results import FileResult, Suppressions, add_problem, make_finding
+from momlint.findings import OWN_FAULT, Draft, Finding, Problem, Severity, Span
+from momlint.findings.baseline import NEVER
 from momlint.findings.catalogue import built_in_names, selector_named, selector_of
-from momlint.findings.masking import mask_finding, unmasked
-from momlint.findings.masking.reports import as_printed
-from momlint.findings.stored_addresses import credentials_in
 from momlint.findings.wording import quotable, replaced_code
 from momlint.source import Source
 
@@ -52,269 +46,8 @@ if TYPE_CHECKING:
     from momlint.findings import Place
     from momlint.model.topology.load import LoadedTopology
 
-
-#: Maps a rule code to the codes that supersede it, each with the kinds of subject to which that applies.
-Yields = Callable[[str], Mapping[str, frozenset[str]]]
-
 #: The rules about a change. Only a suppression that the base lacks applies to them.
 CHANGE_RULES = codes_in("changes")
-
-
-def apply_baseline(
-    report: Report,
-    findings: Sequence[Finding],
-    baseline: Baseline,
-    names: Mapping[str, FormerNames],
-    unsearched: Set[str],
-) -> None:
-    """Add sorted `findings` to the report as known or new.
-
-    `names` holds the former broker names of each file. No entry for one of the `unsearched` files counts as outdated.
-    """
-    matcher = _Matcher(report, baseline, names)
-    new = list(findings)
-    for keys in (matcher.own_keys, matcher.former_keys, matcher.keys_with_other_examples):
-        new = [finding for finding in new if not matcher.take(finding, keys)]
-    new = [finding for finding in new if not matcher.take_with_more_faults(finding)]
-    report.findings += map(matcher.with_new_fault, matcher.without_replicas(new))
-    checked = baseline.named(report.sources.keys() - unsearched)
-    report.outdated = sum(count for (file, _, _), count in matcher.left.items() if file in checked)
-
-
-class _Matcher:
-    """Hands out the entries of a baseline. `left` counts those that no finding has taken."""
-
-    def __init__(self, report: Report, baseline: Baseline, names: Mapping[str, FormerNames]) -> None:
-        self.report, self.baseline, self.names = report, baseline, names
-        self.left = dict(baseline.known)
-        #: The entries that a finding with the same key has taken.
-        self._taken: set[Key] = set()
-        self._entries: dict[tuple[str, str], list[Key]] = defaultdict(list)
-        for key in self.left:
-            self._entries[key[:2]].append(key)
-        self._credentials: dict[str, list[tuple[str, str]]] = {}
-
-    def take(self, finding: Finding, keys: Callable[[Finding], Iterable[Key]]) -> bool:
-        """Record a finding as known if an entry is left for one of its keys. Return whether there was one."""
-        if finding.code in NEVER:
-            return False
-        for key in keys(finding):
-            if self.left.get(key) and self._has_faults(key, finding):
-                self.left[key] -= 1
-                self._taken.add(key)
-                self.report.known.append(finding)
-                return True
-        return False
-
-    def _has_faults(self, key: Key, finding: Finding) -> bool:
-        if self.baseline.new_fault(key, finding) is None:
-            return True
-        names = self.names.get(finding.file)
-        return names is not None and self.baseline.has_renamed_faults(key, finding, names.renamed, names.replicas)
-
-    def take_with_more_faults(self, finding: Finding) -> bool:
-        """Like `take`, for an entry with all the faults of a finding. The parts of a former finding share its entry."""
-        if finding.code in NEVER or not self.baseline.faults:
-            return False
-        key = self.baseline.key_with_more_faults(finding.file, finding)
-        if key is None or key == self.baseline.key(finding.file, finding):
-            return False
-        if key in self._taken and self.baseline.former_leak(key, finding) is not None:
-            return False  # Another filter of the link still leaks the recorded topic.
-        self.left[key] = max(self.left[key] - 1, 0)
-        self.report.known.append(finding)
-        return True
-
-    def with_new_fault(self, finding: Finding) -> Finding:
-        """Say why a finding is reported although it has an entry. That entry is not outdated."""
-        if not self.baseline.faults:
-            return finding
-        for key in self.own_keys(finding):
-            if (fault := self.baseline.new_fault(key, finding)) is not None:
-                self.left[key] = max(self.left[key] - 1, 0)
-                advice = f"the baseline has this finding, but not for {fault}"
-                return replace(finding, help=f"{advice}; {finding.help}" if finding.help else advice)
-        return finding
-
-    def own_keys(self, finding: Finding) -> Iterator[Key]:
-        yield from self.baseline.keys(finding.file, finding)
-        yield from self.baseline.keys(finding.file, mask_finding(finding, self.report.sources))
-        yield from self.baseline.keys(finding.file, as_printed(finding, self.report.sources))
-
-    def former_keys(self, finding: Finding) -> Iterator[Key]:
-        """Yield the keys that match with the former names of the brokers and with the credentials of addresses."""
-        renamed, replicas = self.names.get(finding.file, FormerNames({}, {}))
-        former_names = {new: old for old, new in reversed([*renamed.items()])}
-        for current in self.baseline.keys(finding.file, finding, partial(_rename, replicas)):
-            unused = self._unused(current)
-            yield from (key for key in unused if renamed and _same(_rename(renamed, key[2]), current[2]))
-            if not any(map(is_digest, unused)):
-                continue
-            # A digest cannot be renamed, so compute the digests that the finding had.
-            addresses = [pair for file in _files(finding) for pair in self._addresses(file)]
-            for written in ({}, dict(reversed(addresses)), *({plain: full} for plain, full in addresses)):
-                for steps in ((written,), (replicas, former_names, written)):
-                    yield from self.baseline.keys(finding.file, finding, partial(_rename_in_turn, steps))
-
-    def keys_with_other_examples(self, finding: Finding) -> Iterator[Key]:
-        """Yield the keys that differ only in the examples that the analysis chose."""
-        if finding.examples and not self.baseline.exact_examples:
-            own_key = self.baseline.key(finding.file, finding)
-            renamed = self.names.get(finding.file, FormerNames({}, {})).renamed
-            yield from (
-                key for key in self._unused(own_key) if _same(_rename(renamed, key[2]), own_key[2], finding.examples)
-            )
-
-    def without_replicas(self, findings: Sequence[Finding]) -> Iterator[Finding]:
-        """Yield the findings that do not merely repeat a known one for another replica of the same broker."""
-        known = set(map(self._for_any_replica, self.report.known)) - {None}
-        for finding in findings:
-            if known and self._for_any_replica(finding) in known:
-                self.report.known.append(finding)
-            else:
-                yield finding
-
-    def _for_any_replica(self, finding: Finding) -> object:
-        names = self.names.get(finding.file)
-        if names is None or not names.replicas:
-            return None
-        return finding.stable_location, next(
-            self.baseline.keys(finding.file, finding, partial(_rename, names.replicas))
-        )
-
-    def _unused(self, like: Key) -> list[Key]:
-        """Return the entries that are left for the file and code of a key."""
-        entries = self._entries[like[:2]] = [*filter(self.left.get, self._entries[like[:2]])]
-        return entries
-
-    def _addresses(self, file: str) -> list[tuple[str, str]]:
-        if file not in self._credentials:
-            self._credentials[file] = credentials_in(unmasked(self.report.sources.get(file, ())))
-        return self._credentials[file]
-
-
-def _files(finding: Finding) -> Iterable[str]:
-    return dict.fromkeys([finding.stable_location[0], finding.file, *(other.file for other in finding.related)])
-
-
-def _rename_in_turn(steps: Iterable[Mapping[str, str]], about: str) -> str:
-    for names in steps:
-        about = _rename(names, about)
-    return about
-
-
-def _rename(names: Mapping[str, str], about: str) -> str:
-    """Replace broker names in JSON text, where they start a value or a quoted name, or end a link id."""
-    if not names:
-        return about
-    escaped = {
-        json.dumps(old, ensure_ascii=False)[1:-1]: json.dumps(new, ensure_ascii=False)[1:-1]
-        for old, new in names.items()
-    }
-    choices = "|".join(map(re.escape, sorted(escaped, key=len, reverse=True)))
-    return re.sub(rf'(?:(?<=["`])|(?<=\.to\.))(?:{choices})(?=[`./]|"(?!:))', lambda match: escaped[match[0]], about)
-
-
-def _same(stored: str, current: str, ignored: Sequence[str] = ()) -> bool:
-    """Return whether two keys match, apart from the order of the names in their JSON and the `ignored` values."""
-
-    def unordered(data: dict[str, object]) -> dict[str, object]:
-        lists = {name: sorted(map(str, value)) for name, value in data.items() if isinstance(value, list)}
-        return data | lists | dict.fromkeys(data.keys() & ignored)
-
-    return bool(json.loads(stored, object_hook=unordered) == json.loads(current, object_hook=unordered))
-
-
-@dataclass(frozen=True, slots=True)
-class CandidateFinding:
-    """A draft finding of a selected rule. `is_reported` is False if the finding is suppressed at its location."""
-
-    draft: Draft
-    is_reported: bool
-
-
-def settle(
-    candidates: Iterable[CandidateFinding], yields: Yields, failed: Callable[[str, ReplayError], None]
-) -> list[Draft]:
-    """Return the findings that no other finding supersedes, in order of precedence.
-
-    If two rules supersede each other, the lower `Draft.rank` wins, and then the lower code. A draft is dropped if all
-    its subjects are already reported. A draft with `Draft.without` is reduced to its remaining subjects instead. If
-    that raises `ReplayError`, the draft is dropped and `failed` is called with its code.
-
-    Raises `InternalError` if the rules' precedence has a cycle.
-    """
-    ordered = list(candidates)
-    level = _levels({candidate.draft.code for candidate in ordered}, yields)
-    ordered.sort(key=lambda candidate: (level[candidate.draft.code], candidate.draft.rank, candidate.draft.code))
-    reported: dict[str, set[Subject]] = {}
-    kept: list[Draft] = []
-    for candidate in ordered:
-        superseding = [
-            (kinds, reported[code]) for code, kinds in yields(candidate.draft.code).items() if code in reported
-        ]
-        try:
-            draft = (
-                _remainder(candidate.draft, partial(_is_superseded, superseding)) if superseding else candidate.draft
-            )
-        except ReplayError as error:
-            failed(candidate.draft.code, error)
-            continue
-        if draft is None:
-            continue
-        kept.append(draft)
-        if candidate.is_reported:
-            reported.setdefault(draft.code, set()).update(*draft.about)
-    return kept
-
-
-def without_superseded(findings: Sequence[Finding], yields: Yields, hides: Callable[[Finding], bool]) -> list[Finding]:
-    """Drop each finding of a product reader that a reported finding at the same ``setting`` supersedes.
-
-    `settle` does not see these findings, because they have no drafts.
-    """
-    reported = {(finding.code, finding.file, finding.span) for finding in findings if not hides(finding)}
-
-    def is_superseded(finding: Finding) -> bool:
-        codes = (code for code, kinds in yields(finding.code).items() if "setting" in kinds)
-        return any((code, finding.file, finding.span) in reported for code in codes)
-
-    return [finding for finding in findings if not is_superseded(finding)]
-
-
-def _is_superseded(superseding: Iterable[tuple[frozenset[str], set[Subject]]], subject: Subject) -> bool:
-    """Return whether a rule with higher precedence has already reported the same route, hop or other subject."""
-    return any(subject[0] in kinds and subject in subjects for kinds, subjects in superseding)
-
-
-def _remainder(draft: Draft, is_superseded: Callable[[Subject], bool]) -> Draft | None:
-    if draft.without is not None:
-        return draft.without(is_superseded)
-    if draft.about and all(any(map(is_superseded, names)) for names in draft.about):
-        return None
-    return draft
-
-
-def _levels(codes: set[str], yields: Yields) -> dict[str, int]:
-    """Map each code to the length of its longest chain of superseding rules. Mutual pairs share a level."""
-    yielding_to = {code: codes.intersection(yields(code)) for code in codes}
-    peers = {code: {other for other in yielding_to[code] if code in yielding_to[other]} for code in codes}
-    known: dict[str, int] = {}
-
-    def level(code: str, path: tuple[str, ...]) -> int:
-        if code in path:
-            raise InternalError(f"rule precedence has a cycle: {', '.join((*path, code))}")
-        if code not in known:
-            first = yielding_to[code].union(*(yielding_to[peer] for peer in peers[code])) - peers[code] - {code}
-            known[code] = 1 + max((level(other, (*path, code)) for other in first), default=-1)
-        return known[code]
-
-    return {code: level(code, ()) for code in codes}
-
-
-def identity_of(finding: Finding) -> Hashable:
-    """Identify a finding, whichever severity the settings give it."""
-    return finding.code, finding.file, finding.span, finding.message
 
 
 class RowEntries:

@@ -51,8 +51,8 @@ from momlint.checking.large_tables.commands import (
 )
 from momlint.checking.large_tables.slices import EDITED_CATALOGUES, Catalogue
 from momlint.checking.pipeline import lint_unit
-from momlint.checking.reading import files_of
 from momlint.checking.results import add_problem, guarded
+from momlint.checking.units import files_of
 from momlint.comparison.causes.search import subjects_of
 from momlint.comparison.proofs.check import CheckedUnit, FormerProofs, LostProofs, topology_file_of
 from momlint.comparison.proofs.routes import PROOF_LOST

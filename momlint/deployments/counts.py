@@ -22,7 +22,7 @@ def count_scenarios_once(
 ) -> FileResult:
     """Count a failure scenario once, even if several parts of the network have checked it."""
     if result.proof.scenarios and not result.summary.undecided and len(opened.network_parts) > 1:
-        from momlint.checking.merging import repeated_scenarios
+        from momlint.checking.shared_scenarios import repeated_scenarios
 
         result.proof.scenarios -= repeated_scenarios(opened.network_parts)
     return result

@@ -9,8 +9,9 @@ from typing import TYPE_CHECKING
 from momlint.base.phrasing import phrase
 from momlint.base.read_cache import ReadCache, once_per_run
 from momlint.checking.adjusting import analyse_input
-from momlint.checking.reading import open_unit, units_of
+from momlint.checking.reading import open_unit
 from momlint.checking.results import FileResult, add_problem
+from momlint.checking.units import units_of
 from momlint.findings import Finding, Severity
 from momlint.findings.baseline import NEVER
 from momlint.model.opened import real_location

@@ -11,8 +11,8 @@ from momlint.base.errors import UsageError
 from momlint.base.phrasing import phrase
 from momlint.checking.adjusting import analyse_input
 from momlint.checking.options import Options
-from momlint.checking.reading import units_of
 from momlint.checking.results import FileResult, add_problem
+from momlint.checking.units import units_of
 from momlint.deployments.finishing import finish_deployment
 from momlint.deployments.incomplete import account_for_gaps
 from momlint.findings import Finding, Problem, Severity

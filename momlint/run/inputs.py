@@ -18,8 +18,8 @@ from momlint.base.drives import relative_path
 from momlint.base.phrasing import phrase
 from momlint.base.read_cache import ReadCache, real_path
 from momlint.checking.options import Options
-from momlint.checking.reading import changed_paths, files_of, units_of
 from momlint.checking.results import FileResult, add_problem
+from momlint.checking.units import changed_paths, files_of, units_of
 from momlint.findings import Position, Problem, Severity, Span, Summary
 from momlint.findings.verdict import Property
 from momlint.model.units import Deployment, Unit, has_brokers

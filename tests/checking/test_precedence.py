@@ -13,7 +13,7 @@ import pytest
 
 from momlint.base.errors import InternalError
 from momlint.checking import Options, lint_bytes, merge
-from momlint.checking.suppressions import CandidateFinding, settle
+from momlint.checking.precedence import CandidateFinding, settle
 from momlint.findings import Draft, Place, Report, Subject
 from momlint.findings.baseline import of_findings
 from momlint.findings.catalogue import load_rules

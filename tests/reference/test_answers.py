@@ -6,8 +6,8 @@ from random import Random
 import pytest
 
 from momlint.answers.bridged.routes import BridgedAnswers
+from momlint.answers.records import VIOLATIONS
 from momlint.answers.routed.routes import RoutedAnswers
-from momlint.model.failures import VIOLATIONS
 from tests.reference import bridged_comparison, bridged_levels, damage_series, routed_levels, routed_series
 from tests.reference.answers_series import KINDS, disagreements, topology_from
 from tests.support.budget import seeds

@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 
 from momlint.base.read_cache import caching
 from momlint.checking import Options, lint_units
-from momlint.checking.reading import units_of
+from momlint.checking.units import units_of
 from momlint.findings import Report
 from momlint.run.workers import Serial, ShardLimits
 from momlint.run.workers.check import LARGE_SECONDS, check_units, read_on_workers

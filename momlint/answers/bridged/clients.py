@@ -15,7 +15,7 @@ from momlint.answers.bridged.results import ClientInterest, ClientTopics, Intere
 from momlint.answers.bridged.routes import BridgedAnswers
 from momlint.answers.bridged.versions import FilterDescriber, intersection, sets_of
 from momlint.answers.bridged.walks import published_by
-from momlint.answers.records import BrokerDelivery, Outcome, Reception
+from momlint.answers.records import VIOLATIONS, BrokerDelivery, Outcome, Reception
 from momlint.findings.change_records import ClientChange, TopicDescription
 from momlint.findings.verdict import Standing
 from momlint.model.bridged.clients import ClientNames
@@ -24,7 +24,7 @@ from momlint.model.bridged.form import BridgedNetwork
 from momlint.model.bridged.topic_sets import Constrained, TopicSets, whole
 from momlint.model.facts.clients import ClientCondition, ClientHop, Filters
 from momlint.model.facts.grants import first_broken, only_queues
-from momlint.model.failures import VIOLATIONS, Scenario
+from momlint.model.failures import Scenario
 from momlint.model.topology import Topology
 from momlint.model.topology.resolved import Topic
 from momlint.model.topology.resolved_clients import ClientEnd

@@ -24,11 +24,14 @@ from momlint.answers.records import (
     FailedEnd,
     MessageAnswer,
     MessageQuery,
+    RouteAnswer,
     ServedEnds,
+    Status,
     TracedHop,
     TracedSteps,
     TracedStop,
     Travelling,
+    Walk,
 )
 from momlint.base.phrasing import arrow
 from momlint.base.search import reachable, shortest_paths
@@ -36,7 +39,6 @@ from momlint.findings import Place
 from momlint.model.bridged.form import Arc, BridgedNetwork, has_times
 from momlint.model.bridged.subscriptions import Need
 from momlint.model.bridged.topic_class import BrokerTopic, Rewritten, Step
-from momlint.model.failures import RouteAnswer, Status, Walk
 from momlint.model.topology.takeover import ROLES
 from momlint.prove.bridged.choices.addresses import TrafficEnds, Ways
 from momlint.prove.bridged.choices.certainty import Diversion, Guarantees, may_divert, uncertain_spots

@@ -13,13 +13,14 @@ from operator import or_
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.answers.bridged.walks import Footprint, analyse, footprint_of, leaves_of, search, walk_along
+from momlint.answers.records import RouteAnswer, Walk
 from momlint.base.clock import limited
 from momlint.base.errors import ReplayError, TooLarge
 from momlint.base.search import reachable
 from momlint.model.bridged.filters import Tokens
 from momlint.model.bridged.link_filters import PrefixIndex, prefix_of
 from momlint.model.bridged.topic_sets import Constrained, Constraint, whole
-from momlint.model.failures import RouteAnswer, Scenario, Walk
+from momlint.model.failures import Scenario
 from momlint.prove.bridged.deliveries.judge import check_requirements
 from momlint.prove.bridged.failures.single_failures import NormalDeliveries
 from momlint.prove.bridged.graph.arrivals import bit_set, members_of

@@ -27,7 +27,20 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from momlint.answers.bridged.route_results import Result, RouteResults, RouteSet
 from momlint.answers.bridged.versions import intersection, shared_prefix
 from momlint.answers.bridged.walks import RequirementWalks, walk_along
-from momlint.answers.records import Destination, ReplayedRoute, ViolatedRoutes, damage_of
+from momlint.answers.records import (
+    VIOLATIONS,
+    Damage,
+    Destination,
+    ReplayedRoute,
+    Route,
+    RouteAnswer,
+    Status,
+    Stop,
+    StoppedStore,
+    ViolatedRoutes,
+    Walk,
+    damage_of,
+)
 from momlint.base.decimals import decimal_of
 from momlint.base.phrasing import counted, listed
 from momlint.findings.change_records import Overrun
@@ -53,7 +66,7 @@ from momlint.model.facts.designed_stores import CLUSTERING, EntryStore
 from momlint.model.facts.grants import VERBS, best_grant, grant_fit, obstacles, only_queues, right_of, user_phrase
 from momlint.model.facts.inlets import Inlet
 from momlint.model.facts.stores import Location
-from momlint.model.failures import VIOLATIONS, Damage, Route, RouteAnswer, Status, Stop, StoppedStore, Walk, overruns_of
+from momlint.model.failures import overruns_of
 from momlint.model.network.protocols import translated
 from momlint.model.topology.covering import covers
 from momlint.model.topology.membership import declared_members

@@ -1,4 +1,4 @@
-"""Defines `BridgedAnswers`, the bridged implementation of `momlint.model.failures.Answers`.
+"""Defines `BridgedAnswers`, the bridged implementation of `momlint.answers.records.Answers`.
 
 Chooses example routes and messages for the commands to show. Violated routes come first.
 
@@ -20,27 +20,13 @@ from typing import TYPE_CHECKING, cast
 from momlint.answers.bridged.message import Journey, TracedMessage, served_ends, topics_travelling
 from momlint.answers.bridged.results import Replay, RequiredAnswers, RouteStatuses, ScenarioAnswers
 from momlint.answers.bridged.walks import RequirementWalks, longest_routes, published_name
-from momlint.answers.records import LostRoute
+from momlint.answers.records import VIOLATIONS, Answers, Damage, Hop, Length, LostRoute, Route, RouteAnswer, Status
 from momlint.model.bridged import scenarios
 from momlint.model.bridged.form import BridgedNetwork, net_of
 from momlint.model.bridged.requirements import Requirement, Subscriber
 from momlint.model.bridged.scenarios import FailureUnit, colours_of, elements, scenario_of
 from momlint.model.bridged.scenarios import Scenario as SearchedScenario
-from momlint.model.failures import (
-    VIOLATIONS,
-    Answers,
-    Crossable,
-    Damage,
-    Failure,
-    Hop,
-    Length,
-    Move,
-    Route,
-    RouteAnswer,
-    Scenario,
-    Status,
-    has_budget,
-)
+from momlint.model.failures import Crossable, Failure, Move, Scenario, has_budget
 from momlint.model.topology.resolved import Topic
 from momlint.model.topology.service_levels import IntolerantEntries
 from momlint.prove.bridged.graph.arrivals import members_of

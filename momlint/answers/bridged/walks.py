@@ -34,7 +34,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.answers.bridged.route_results import RouteResults, ScenarioResults, receiver_of
 from momlint.answers.bridged.versions import FilterDescriber, Partition
-from momlint.answers.records import Travelling
+from momlint.answers.records import Hop, Length, Stop, StopReason, Travelling, Walk
 from momlint.base.errors import TooLarge
 from momlint.model.bridged.clients import TopicRights
 from momlint.model.bridged.filters import Item, Pattern, Tokens
@@ -53,7 +53,6 @@ from momlint.model.bridged.subscriptions import Need
 from momlint.model.bridged.topic_class import NarrowingSet, Rewritten, Step, TopicClass
 from momlint.model.bridged.topic_sets import Constrained, Constraint, TopicSets, whole
 from momlint.model.facts import clients
-from momlint.model.failures import Hop, Length, Stop, StopReason, Walk
 from momlint.prove.bridged.choices.certainty import Guarantees, RouteTimes, may_divert, uncertain_spots
 from momlint.prove.bridged.graph.arrivals import Followed, Follower, bit_set, members_of, with_demand
 from momlint.prove.bridged.graph.classes import Classes

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 import numpy as np
 
+from momlint.answers.records import Route, Walk
 from momlint.answers.routed.routes import RoutedAnswers
 from momlint.answers.routed.walks import RouteTable, required_routes
 from momlint.base.errors import InternalError, TooLarge
@@ -28,7 +29,7 @@ from momlint.findings.change_records import (
     RoutedChange,
     RouteLoss,
 )
-from momlint.model.failures import Failure, Route, Scenario, Walk, describe_uplinks
+from momlint.model.failures import Failure, Scenario, describe_uplinks
 from momlint.model.routed.form import NO_HOP, Keys
 from momlint.model.routed.needs import LevelRoutes
 from momlint.model.routed.tables import hops_towards

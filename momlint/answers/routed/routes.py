@@ -1,4 +1,4 @@
-"""Define `RoutedAnswers`, the routed implementation of `momlint.model.failures.Answers`.
+"""Define `RoutedAnswers`, the routed implementation of `momlint.answers.records.Answers`.
 
 Find out whether the routers copy a message for each subscriber of its topic.
 
@@ -21,24 +21,23 @@ from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 
-from momlint.answers.records import Sharing, ViolatedRoutes, damage_of
-from momlint.answers.routed.walks import NeedLengths, RouteTable, RouteTopics, TopicNeeds, UsualPaths, Walks
-from momlint.model.failures import (
-    NOTHING_FAILED,
+from momlint.answers.records import (
     Answers,
     Damage,
-    Failure,
     Hop,
     Length,
-    Move,
     Route,
     RouteAnswer,
-    Scenario,
+    Sharing,
     Status,
     Tally,
+    ViolatedRoutes,
     Walk,
     WorstFailure,
+    damage_of,
 )
+from momlint.answers.routed.walks import NeedLengths, RouteTable, RouteTopics, TopicNeeds, UsualPaths, Walks
+from momlint.model.failures import NOTHING_FAILED, Failure, Move, Scenario
 from momlint.model.routed.arcs import Elements
 from momlint.model.routed.budgets import BudgetModel
 from momlint.model.routed.form import Keys

@@ -28,7 +28,8 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import numpy as np
 
-from momlint.model.failures import Hop, Scenario, Stop, StopReason, Uplink, Walk, has_budget, overruns_of
+from momlint.answers.records import Hop, Stop, StopReason, Walk
+from momlint.model.failures import Scenario, Uplink, has_budget, overruns_of
 from momlint.model.routed.arcs import Elements, unconnected, with_failures
 from momlint.model.routed.budgets import MEASURES, Arc, Measure
 from momlint.model.routed.form import NO_HOP, NO_ROW, Keys
@@ -48,9 +49,10 @@ if TYPE_CHECKING:
 
     from numpy.typing import NDArray
 
+    from momlint.answers.records import Route, RouteAnswer
     from momlint.findings import Place
     from momlint.findings.change_records import Overrun
-    from momlint.model.failures import Failure, Route, RouteAnswer
+    from momlint.model.failures import Failure
     from momlint.model.routed.form import Overlay
     from momlint.model.topology.resolved import Topic, Topology
     from momlint.prove.routed.uplinks.search import UplinkFaults, UplinkRoute

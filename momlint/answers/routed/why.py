@@ -26,13 +26,14 @@ from typing import TYPE_CHECKING, Any, Literal, NamedTuple, TypeAlias
 
 import numpy as np
 
+from momlint.answers.records import Route
 from momlint.answers.routed.routes import RoutedAnswers
 from momlint.base.clock import cpu_seconds
 from momlint.base.errors import InternalError
 from momlint.base.phrasing import joined
 from momlint.base.rendering import template
 from momlint.base.search import reachable
-from momlint.model.failures import Route, Scenario
+from momlint.model.failures import Scenario
 from momlint.model.routed.arcs import with_arcs
 from momlint.model.routed.form import NO_HOP, NO_ROW, Overlay
 from momlint.model.routed.tables import MessagePath

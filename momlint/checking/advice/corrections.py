@@ -35,12 +35,13 @@ from momlint.checking.advice.trials import (
     undelivered_routes,
     unit_of,
 )
-from momlint.checking.requirements import required_lines
 from momlint.checking.results import moved
 from momlint.findings import Finding, Position, Related, Span
 from momlint.findings.masking import mask_lines
 from momlint.findings.masking.lengths import shortened
 from momlint.model.opened import real_location
+from momlint.model.topology.load import section_place
+from momlint.model.topology.short_forms.broker_lists import KEY_OF_ROLE, broker_lists
 from momlint.prove.conclusions import size_of
 from momlint.prove.interface import FleetServices
 from momlint.readers.interface import suggested_edits
@@ -88,6 +89,19 @@ _MAX_NAMES = 40
 _EXPRESSION = re.compile(r"\{\{[^{}\n]*\}\}")
 _FROM_TO = r"\b(?:from|to): *[\"']?(?P<a>[\w./-]+)[\"']?[\s,]+(?:from|to): *[\"']?(?P<b>[\w./-]+)"
 TOPOLOGY_SWITCHES: Final = (SuggestedEdit(_FROM_TO, {r"\g<a>": r"\g<b>", r"\g<b>": r"\g<a>"}),)
+
+
+_SECTIONS: Final = (
+    "topics",
+    "publications",
+    "subscriptions",
+    "queues",
+    "failures",
+    "colours",
+    "colors",
+    "scenarios",
+    "specs",
+)
 
 
 class EditedInput:
@@ -642,3 +656,17 @@ def _replacements(match: re.Match[str], changes: Mapping[str, str], starts: Sequ
 
 def _span(line: int, start: int, end: int) -> Span:
     return Span(Position(line, start + 1), Position(line, end + 1))
+
+
+def required_lines(opened: Opened) -> set[tuple[str, int]]:
+    """Return the file and the number of each such line."""
+    lines: set[tuple[str, int]] = set()
+    for loaded in opened.topologies:
+        places = [listed.place for key in KEY_OF_ROLE.values() for listed in broker_lists(loaded.checked, key).values()]
+        for number, (source, document) in enumerate(loaded.documents):
+            if source.file in loaded.kinds:
+                continue
+            places += [section_place(number, section) for section in _SECTIONS if document.find((section,))]
+        for file, (start, end), _ in map(loaded.locate, places):
+            lines.update((file, line) for line in range(start.line, end.line + (end.column > 1)))
+    return lines

@@ -17,9 +17,8 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from momlint.base.errors import InputTooLarge, ReplayError, TooLarge
 from momlint.base.phrasing import arrow
 from momlint.base.rule_files import traits_of
-from momlint.checking.advice.corrections import Line, NearMisses
+from momlint.checking.advice.corrections import Line, NearMisses, required_lines
 from momlint.checking.advice.edits import Files
-from momlint.checking.requirements import required_lines
 from momlint.findings import Finding, plainest_first
 from momlint.findings.root_causes import CountedCut, CutExtent
 from momlint.model.failures import Failure
@@ -28,8 +27,8 @@ from momlint.model.topology.written_nodes import WrittenNode, written_nodes
 from momlint.source.patching import comments
 
 if TYPE_CHECKING:
+    from momlint.answers.records import Answers, Damage
     from momlint.findings import Witness
-    from momlint.model.failures import Answers, Damage
     from momlint.model.opened import Opened
     from momlint.model.topology.resolved import Link, Topology
 

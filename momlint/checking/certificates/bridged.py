@@ -12,7 +12,8 @@ import os
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple, TypeAlias
 
-from momlint.checking.reading import files_of, open_unit, units_of
+from momlint.checking.reading import open_unit
+from momlint.checking.units import files_of, units_of
 from momlint.model.bridged.form import BridgedNetwork, net_of
 from momlint.model.bridged.picks import before_failures, with_every_end
 from momlint.model.bridged.requirements import requirements_of

@@ -12,8 +12,8 @@ import yaml
 from momlint.base.phrasing import fields_of
 from momlint.base.read_cache import caching
 from momlint.checking import report_on
+from momlint.checking.broken_links import without_broken_links
 from momlint.checking.reading import open_unit
-from momlint.checking.requirements import without_broken_links
 from momlint.cli.drafting.entries import DraftedTopic, labelled
 from momlint.findings import Report
 from momlint.findings.baseline import Baseline

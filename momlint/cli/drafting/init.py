@@ -154,7 +154,8 @@ def manifest(kind: str, paths: Sequence[str], name: str | None, reading: Reading
 
 def _open(kind: str, paths: Sequence[str], reading: ReadingOptions) -> list[Opened]:
     """Open the deployments and topologies at `paths`. Read a named file as `kind` if its product cannot be detected."""
-    from momlint.checking.reading import open_unit, units_of
+    from momlint.checking.reading import open_unit
+    from momlint.checking.units import units_of
     from momlint.model.opened import gaps
     from momlint.readers.inputs.discovery.discover import kind_on_disk
 

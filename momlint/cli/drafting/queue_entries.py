@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import chain
 
 from momlint.base.phrasing import listed
-from momlint.checking.requirements import configured_network
+from momlint.checking.broken_links import configured_network
 from momlint.cli.drafting.drafts import DraftChecker, DraftedQueue, Requirements
 from momlint.cli.drafting.entries import DraftedTopic
 from momlint.cli.drafting.stream_copies import copy_probes

@@ -14,8 +14,8 @@ from momlint.base.errors import TooLarge, UsageError
 from momlint.base.phrasing import listed
 from momlint.base.read_cache import real_path
 from momlint.base.shell_words import shell_path
+from momlint.checking.broken_links import without_broken_links
 from momlint.checking.reading import open_unit
-from momlint.checking.requirements import without_broken_links
 from momlint.cli import topologies
 from momlint.cli.console import complain, refuse_input, write
 from momlint.cli.converting.references import literal, pinned_deployment_key

@@ -16,6 +16,7 @@ from typing import NamedTuple, TypeAlias
 
 from momlint.answers.bridged.routes import BridgedAnswers
 from momlint.answers.records import (
+    ANSWER_SECONDS,
     REASONS,
     BrokerDelivery,
     DeliveryCause,
@@ -44,7 +45,7 @@ from momlint.cli.queries.client_answers import (
 from momlint.cli.queries.query import FlowQuery
 from momlint.cli.queries.replaying import requirement_report
 from momlint.cli.queries.streams import stream_lines
-from momlint.model.failures import ANSWER_SECONDS, Scenario
+from momlint.model.failures import Scenario
 from momlint.model.opened import located_gaps, real_location
 from momlint.report.review import brokers_phrase, topics_phrase
 from momlint.tools.flow.topology import OpenedTopology

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from momlint.answers.bridged.clients import Clients
 from momlint.answers.bridged.routes import BridgedAnswers
-from momlint.checking.requirements import without_broken_links
+from momlint.checking.broken_links import without_broken_links
 from momlint.cli.queries.failures import selected_scenario
 
 if TYPE_CHECKING:

@@ -362,6 +362,6 @@ def _unread_line_test(old: _Input, new: _Input, max_bytes: int) -> Callable[[Cha
 
 
 def _working(topology: OpenedTopology) -> ResolvedTopology:
-    from momlint.checking.requirements import without_broken_links
+    from momlint.checking.broken_links import without_broken_links
 
     return without_broken_links(topology.loaded)[0]

@@ -10,8 +10,8 @@ from pathlib import Path
 
 from momlint.base.old_files import is_old, plain_name
 from momlint.checking.base_revision import BaseCopy
-from momlint.checking.reading import files_of
 from momlint.checking.results import FileResult, add_problem
+from momlint.checking.units import files_of
 from momlint.cli import topologies
 from momlint.deployments.changes.effects.check import ChangeEffects
 from momlint.findings import Severity

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
-from momlint.answers.records import Destination, Reception, ReplayedRoute
+from momlint.answers.records import VIOLATIONS, Destination, Reception, ReplayedRoute
 from momlint.base.phrasing import arrow
 from momlint.cli.queries.answers import BridgedAnswer, line_data, table
 from momlint.cli.queries.bridged_context import BridgedContext
@@ -17,7 +17,6 @@ from momlint.cli.queries.evaluating import evaluate
 from momlint.cli.queries.query import FlowQuery
 from momlint.findings.verdict import State
 from momlint.model.facts.stores import Location
-from momlint.model.failures import VIOLATIONS
 
 #: The JSON name of a status or of the reason for a stop, where that differs.
 _RESULTS = {"holds": "ok", "down": "exempt", "in doubt": "unknown", "client": "refused", "store": "stalled"}

@@ -8,8 +8,8 @@ from momlint.report.changes import overrun_object
 from momlint.tools.flow.wording import describe_sharing, names_of
 
 if TYPE_CHECKING:
+    from momlint.answers.records import RouteAnswer, Walk
     from momlint.answers.routed.routes import RoutedAnswers
-    from momlint.model.failures import RouteAnswer, Walk
     from momlint.model.topology import Topology
 
 

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
+from momlint.answers.records import Route, RouteAnswer
 from momlint.base.phrasing import arrow, counted
 from momlint.cli import exits, topologies
 from momlint.cli.queries.routed_failures import selected_scenario
 from momlint.cli.queries.routed_parts import Distribution, choice_data
-from momlint.model.failures import Route, RouteAnswer
 from momlint.model.topology.covering import covers
 from momlint.tools.flow.wording import describe_choices, describe_end, describe_ties, have_failed, names_of
 

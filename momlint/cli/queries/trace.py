@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from momlint.answers.records import Route, Walk
 from momlint.base.phrasing import arrow
 from momlint.cli import exits, topologies
 from momlint.cli.console import columns
@@ -17,7 +18,6 @@ from momlint.cli.queries.query import FlowQuery, QueryArguments
 from momlint.cli.queries.routed_failures import selected_scenario
 from momlint.cli.queries.routed_parts import Distribution, choice_data
 from momlint.cli.queries.topic_paths import subscribers_of, trace_topic
-from momlint.model.failures import Route, Walk
 from momlint.rules.wording import Lines
 from momlint.tools.flow.wording import (
     describe_choices,

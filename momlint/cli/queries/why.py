@@ -19,7 +19,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from momlint.answers.records import Crossing
+from momlint.answers.records import ANSWER_SECONDS, Crossing, Route, RouteAnswer
 from momlint.base.decimals import written
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import arrow, counted, joined
@@ -29,7 +29,7 @@ from momlint.cli.queries.chains import Chain, broken_conditions, chain_data, cha
 from momlint.cli.queries.query import FlowQuery, QueryArguments
 from momlint.cli.queries.routed_failures import selected_scenario
 from momlint.cli.queries.routed_parts import Distribution, choice_data, tie_data
-from momlint.model.failures import ANSWER_SECONDS, Route, RouteAnswer, Scenario
+from momlint.model.failures import Scenario
 from momlint.model.topology.takeover import split_brokers
 from momlint.report.changes import describe_overruns, overrun_object
 from momlint.rules.wording import ConfigLine, Lines

@@ -18,15 +18,23 @@ from momlint.base.credentials import SourceLines, credentials_of
 from momlint.base.phrasing import counted
 from momlint.base.rule_files import traits_of
 from momlint.checking.adjusting import offer_allowing_duplicates
-from momlint.checking.advice.trials import Budget, Comparison, Trials, is_fault, narrowing_of, trial_options
+from momlint.checking.advice.corrections import required_lines
+from momlint.checking.advice.trials import (
+    Budget,
+    Comparison,
+    Trials,
+    is_fault,
+    narrowing_of,
+    open_regrouped,
+    trial_options,
+)
 from momlint.checking.merging import reported_alone
 from momlint.checking.one_cause import with_repeats_merged
 from momlint.checking.options import Options
 from momlint.checking.pipeline import ALONE, find_root_causes
-from momlint.checking.reading import open_regrouped
-from momlint.checking.requirements import required_lines
+from momlint.checking.precedence import identity_of
 from momlint.checking.results import FileResult
-from momlint.checking.suppressions import CHANGE_RULES, identity_of
+from momlint.checking.suppressions import CHANGE_RULES
 from momlint.comparison.causes.search import (
     Change,
     Explanation,

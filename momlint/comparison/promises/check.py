@@ -27,13 +27,14 @@ from momlint.base.globs import matches
 from momlint.base.old_files import old_name
 from momlint.base.phrasing import phrase
 from momlint.base.read_cache import real_path
-from momlint.checking.advice.trials import Budget, Trials, trial_options
+from momlint.checking.advice.trials import Budget, Trials, open_regrouped, trial_options
 from momlint.checking.base_revision import BaseCopy, GateSettings, is_within, names_in
 from momlint.checking.merging import verdict_alone
 from momlint.checking.options import Options, covers
-from momlint.checking.reading import open_regrouped, open_unit, units_of
+from momlint.checking.reading import open_unit
 from momlint.checking.results import FileResult, add_problem, moved
 from momlint.checking.suppressions import configured_severity, selectors_of
+from momlint.checking.units import units_of
 from momlint.comparison.causes.search import Clues, Suspect, contents_with, is_comment
 from momlint.comparison.causes.undoing import ReadValues, Undoing
 from momlint.comparison.promises.failures import RESTORE, EntrySpan, Weakening

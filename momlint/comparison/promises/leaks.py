@@ -11,7 +11,7 @@ from itertools import islice
 
 from momlint.answers.bridged.routes import BridgedAnswers
 from momlint.base.phrasing import listed, phrase
-from momlint.checking.requirements import without_broken_links
+from momlint.checking.broken_links import without_broken_links
 from momlint.comparison.promises.failures import AllowedRoutes, Weakening
 from momlint.model.bridged.scenarios import MAX_FAILURES, Scenario, colours_of, tolerated
 from momlint.model.topology import LoadedTopology, Topic, Topology

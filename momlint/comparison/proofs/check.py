@@ -26,9 +26,9 @@ from momlint.checking.base_revision import BaseCopy, names_in
 from momlint.checking.merging import reported_alone, verdict_alone
 from momlint.checking.options import Options
 from momlint.checking.pipeline import ALONE, analyse_and_adjust
-from momlint.checking.reading import units_of
 from momlint.checking.results import FileResult, add_problem, guarded
 from momlint.checking.suppressions import configured_severity, selectors_of
+from momlint.checking.units import units_of
 from momlint.checking.verdict import enforced_severities
 from momlint.comparison.proofs.routes import PROOF_LOST, Losses, losses_between, may_have_lost
 from momlint.comparison.versions import OpenedFiles

@@ -18,23 +18,24 @@ from functools import partial
 from itertools import chain, islice
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from momlint.answers.records import ANSWER_SECONDS
 from momlint.base.clock import limited
 from momlint.base.errors import TooLarge
 from momlint.base.phrasing import counted, joined, listed, phrase
 from momlint.base.rule_files import traits_of
 from momlint.base.steps import Meter
 from momlint.checking.advice.trials import Comparison, key_of
+from momlint.checking.broken_links import without_broken_links
 from momlint.checking.merging import reported_alone
-from momlint.checking.requirements import without_broken_links
+from momlint.checking.precedence import identity_of
 from momlint.checking.results import FileResult, make_finding
-from momlint.checking.suppressions import configured_severity, identity_of
+from momlint.checking.suppressions import configured_severity
 from momlint.comparison.renames import Renames, successors_of
 from momlint.findings import Finding, Problem, Related, Severity, Span
 from momlint.findings.catalogue import selector_of
 from momlint.findings.change_records import FailureScenario, RouteLoss
 from momlint.findings.root_causes import LostProof
 from momlint.findings.verdict import REQUIRED, STATED, Property, PropertyState, RequirementState, State, Status, Verdict
-from momlint.model.failures import ANSWER_SECONDS
 from momlint.model.topology.service_levels import default_tolerate
 
 if TYPE_CHECKING:

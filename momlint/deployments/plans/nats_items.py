@@ -33,8 +33,9 @@ from momlint.findings import Place
 from momlint.model.recorded_plan import Values, is_retired
 from momlint.model.topology.covering import TopicIndex
 from momlint.plan.design import servers_of
-from momlint.plan.nats.connections import DOMAIN, STREAM, deliver_prefix
+from momlint.plan.nats.connections import deliver_prefix
 from momlint.plan.nats.plan import NatsPlan, Supercluster, rack_tag
+from momlint.plan.nats.streams import DOMAIN, STREAM
 from momlint.prove.bridged.stores.streams import Stream
 
 _NANOSECONDS: Final = 10**9

@@ -48,15 +48,13 @@ from momlint.plan.design import (
 from momlint.plan.nats.connections import (
     DELIVERIES,
     Connection,
-    EarlierPlan,
     Grant,
-    Limits,
     Permissions,
     connections_of,
     deliver_prefix,
     links_from,
-    stream_limits,
 )
+from momlint.plan.nats.streams import EarlierPlan, Limits, stream_limits
 from momlint.prove.bridged.stores.streams import Reading, Stream, StreamLayout
 
 #: The requests that change a stream or remove its messages.

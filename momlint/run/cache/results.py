@@ -28,7 +28,8 @@ from momlint.findings.masking.reports import as_printed, mask_problem
 from momlint.findings.masking.text import mask_lines
 from momlint.model.read_names import Understanding
 from momlint.model.units import Unit
-from momlint.run.cache.steps import StepTable, evidence_of, has_held_still, is_current, recall_searches, searches_of
+from momlint.run.cache.evidence import evidence_of, has_held_still, is_current, recall_searches, searches_of
+from momlint.run.cache.steps import StepTable
 from momlint.run.cache.store import default_folder, digest_of, read_entry, remove_outdated_entries, write_entry
 from momlint.source.decoding import decode
 from momlint.version import __version__

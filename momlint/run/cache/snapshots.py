@@ -9,13 +9,17 @@ from __future__ import annotations
 
 import dataclasses
 import enum
-from collections.abc import Collection, Iterable, Sequence
+import math
+import re
+import time
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from functools import partial
 from typing import Any, TypeAlias
 
 from momlint.base.loading import load
+from momlint.findings.masking.text import find_secrets
 from momlint.readers import caching
-from momlint.run.cache.store import NUMBERS, QuotedSources, Unstorable, plain_parts, plain_value
+from momlint.run.cache.store import NUMBERS, Unstorable, plain_parts, plain_value
 from momlint.source.decoding import Text
 
 Node: TypeAlias = tuple[Any, ...]
@@ -36,6 +40,17 @@ _MODULES = frozenset(
 )
 #: The only functions that a snapshot can name. An `Origin` has them with bound arguments.
 _FUNCTIONS = ("momlint.source.generated:_locate", "momlint.source.generated:_parts")
+
+
+#: The start and the end of a part of the sources, or a word that they lack.
+Quotation: TypeAlias = tuple[int, int] | str
+
+#: Searching longer sources could take longer than the step that is stored.
+MAX_CHARACTERS = 2_000_000
+
+_WORD = re.compile(r"[^\W\d_]+|\d+|.", re.DOTALL)
+#: An unknown value, such as ``${OUTPUT}``.
+_PLACEHOLDER = re.compile(r"\W\{\w+\}")
 
 
 def snapshot_of(value: object, given: Sequence[object], sources: QuotedSources, secrets: Collection[str]) -> list[Node]:
@@ -136,3 +151,54 @@ def _built(label: str, parts: list[Any]) -> object:
     if isinstance(value, dict):
         value.update(parts[1])
     return value
+
+
+class QuotedSources:
+    """The texts that a step has received or read. A later run must pass the same ones in the same order.
+
+    `quote` raises `Unstorable` once the CPU time of the process has passed the `deadline`.
+    """
+
+    def __init__(self, texts: Iterable[str], deadline: float = math.inf) -> None:
+        joined = "\n".join(dict.fromkeys([*caching.fixed_texts(), *texts]))
+        if len(joined) > MAX_CHARACTERS:
+            raise Unstorable("long sources")
+        # A script can change the case of a value.
+        self._text = joined + joined.lower() + joined.upper()
+        self._deadline = deadline
+
+    def quote(self, value: str, *, is_secret: bool = False) -> list[Quotation]:
+        """Return the parts of a string. Raise `Unstorable` if the sources lack a word of a secret in it."""
+        if (start := self._find(value)) >= 0:
+            return [(start, start + len(value))]
+        parts = [*self._parts(value)]
+        secrets = [value] if is_secret else [value[start:end] for start, end in find_secrets(value)]
+        words = {word for secret in secrets for word in _WORD.findall(_PLACEHOLDER.sub(" ", secret)) if word.isalnum()}
+        if not words.isdisjoint(parts):
+            raise Unstorable("a computed secret")
+        return parts
+
+    def restore(self, parts: Sequence[Quotation]) -> str:
+        """Return the string of a result of `quote`."""
+        return "".join(part if isinstance(part, str) else self._text[part[0] : part[1]] for part in parts)
+
+    def _find(self, part: str, start: int = 0) -> int:
+        if time.process_time() > self._deadline:
+            raise Unstorable("too slow")
+        return self._text.find(part, start)
+
+    def _parts(self, value: str) -> Iterator[Quotation]:
+        """Yield the longest runs of words that the sources have, and the words between them."""
+        run, start = "", 0
+        for word in _WORD.findall(value):
+            found = self._find(run + word, start)
+            if found < 0 and run:
+                yield start, start + len(run)
+                run, found = "", self._find(word)
+            if found < 0:
+                yield word
+                start = 0
+            else:
+                run, start = run + word, found
+        if run:
+            yield start, start + len(run)

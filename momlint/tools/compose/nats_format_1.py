@@ -13,8 +13,8 @@ from momlint.deployments.plans.nats_items import server_values, stream_values
 from momlint.model.facts.nats_settings import SYSTEM_ACCOUNT_NAME
 from momlint.model.recorded_plan import RecordedPlan, Values
 from momlint.plan.design import Design, Refusal, servers_of
-from momlint.plan.nats.connections import DOMAIN, STREAM
 from momlint.plan.nats.plan import NatsPlan
+from momlint.plan.nats.streams import DOMAIN, STREAM
 from momlint.tools.compose.numbers import Numbers
 from momlint.tools.compose.project import Refused
 

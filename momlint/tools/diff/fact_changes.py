@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from functools import cache
 
-from momlint.answers.bridged.losses import NameSets, Surplus, filters_of
+from momlint.answers.bridged.access_lists import NameSets, Surplus, filters_of
 from momlint.base.errors import TooLarge
 from momlint.base.regex.syntax import Malformed, Unsupported
 from momlint.findings.change_records import ChangedLine, FactChange, FactKind, FactType, TopicDescription

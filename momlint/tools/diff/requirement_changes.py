@@ -9,6 +9,7 @@ from functools import cached_property
 from momlint.answers.bridged.clients import ViolatedEnd, violated_ends
 from momlint.answers.bridged.results import NamedRoute, RouteStatuses
 from momlint.answers.bridged.routes import BridgedAnswers
+from momlint.answers.records import VIOLATIONS, Status
 from momlint.findings import Severity
 from momlint.findings.change_records import (
     ChangedLine,
@@ -18,7 +19,7 @@ from momlint.findings.change_records import (
     TopicDescription,
 )
 from momlint.findings.verdict import State
-from momlint.model.failures import VIOLATIONS, Scenario, Status
+from momlint.model.failures import Scenario
 from momlint.model.topology import Topology as ResolvedTopology
 from momlint.tools.flow.evaluation import EvaluatedRequirement, Evaluation
 from momlint.tools.flow.topology import OpenedTopology

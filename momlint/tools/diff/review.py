@@ -14,13 +14,13 @@ from types import MappingProxyType
 from typing import NamedTuple, TypeVar
 
 from momlint.answers.bridged.difference import VersionComparison
+from momlint.answers.records import ANSWER_SECONDS
 from momlint.base.clock import limited
 from momlint.base.errors import TooLarge
 from momlint.base.phrasing import listed
 from momlint.findings import Report
 from momlint.findings.change_records import FLOW_KINDS, ClientChange, DeploymentChanges, FlowChange, Review
 from momlint.findings.verdict import State
-from momlint.model.failures import ANSWER_SECONDS
 from momlint.tools.diff.backlog_changes import backlog_changes
 from momlint.tools.diff.client_review import ClientReview, WorkingLinks, in_order
 from momlint.tools.diff.content import content_changes, message_changes

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from momlint.base.access import reason
 from momlint.checking import Options
 from momlint.checking.advice.trials import Comparison
-from momlint.checking.reading import units_of
+from momlint.checking.units import units_of
 from momlint.findings import Finding, Span
 from momlint.findings.masking import unmasked
 from momlint.findings.masking.lengths import before_masks

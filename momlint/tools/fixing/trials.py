@@ -30,8 +30,8 @@ from momlint.base.phrasing import phrase
 from momlint.base.rule_files import traits_of
 from momlint.checking import Options, merge, undecided_file
 from momlint.checking.advice.trials import UNDELIVERED, Budget, Comparison, Depth, FindingKey, Trials, is_fault
-from momlint.checking.reading import affected_by, units_of
 from momlint.checking.results import with_understanding
+from momlint.checking.units import affected_by, units_of
 from momlint.findings import Finding, Severity
 from momlint.findings.meaning import FindingRole
 from momlint.model.bridged.filters import Tokens

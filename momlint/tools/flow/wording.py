@@ -11,8 +11,8 @@ from momlint.model.failures import describe_uplinks
 from momlint.report.changes import describe_overruns
 
 if TYPE_CHECKING:
-    from momlint.answers.records import Sharing
-    from momlint.model.failures import Move, RouteAnswer, Stop, Walk
+    from momlint.answers.records import RouteAnswer, Sharing, Stop, Walk
+    from momlint.model.failures import Move
     from momlint.model.topology import Topology
 
 

@@ -17,7 +17,8 @@ from momlint.base.drives import nearness
 from momlint.base.errors import UsageError
 from momlint.checking import Options, analyse_and_adjust, guarded, merge
 from momlint.checking.pipeline import lint_unit
-from momlint.checking.reading import affected_by, open_unit, units_of
+from momlint.checking.reading import open_unit
+from momlint.checking.units import affected_by, units_of
 from momlint.findings import Report
 from momlint.model.units import first_file
 from momlint.readers.inputs.discovery import discover

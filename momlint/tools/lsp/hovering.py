@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from momlint.answers.records import Route, RouteAnswer
 from momlint.base.errors import InputTooLarge
 from momlint.base.nouns import BROKER
 from momlint.base.phrasing import arrow, counted, listed
 from momlint.findings import Finding
 from momlint.findings.catalogue import Rule
 from momlint.model.facts.stores import ClusterMember
-from momlint.model.failures import Route, RouteAnswer, describe_uplinks
+from momlint.model.failures import describe_uplinks
 from momlint.model.topology.membership import declared_members
 from momlint.model.topology.resolved import Topology
 from momlint.rules.wording import described_level

@@ -12,7 +12,7 @@ from typing import Any
 
 from momlint.base.columns import aligned
 from momlint.tools.simulation.recovery import RecoveryOutcome
-from momlint.tools.simulation.scripts import spread_of
+from momlint.tools.simulation.reports import spread_of
 
 Runs = Mapping[str, Sequence[RecoveryOutcome]]
 #: The fields of `Convergence` that vary between runs.

@@ -11,7 +11,6 @@ from typing import Any
 
 from momlint.base.columns import aligned
 from momlint.base.phrasing import counted
-from momlint.tools.simulation.scripts import spread_of
 from momlint.tools.simulation.sites import Delivered, DeliveryOutcome, Disorder, SubscriberEvent
 
 #: The maximum number of events named in each list of the text report.
@@ -217,3 +216,11 @@ def _disorder(violation: Disorder) -> str:
     if violation.other == violation.first.publisher:
         return text
     return f"{text}, but {violation.other} in reverse order"
+
+
+def spread_of(values: Sequence[float | None]) -> dict[str, float] | None:
+    """Return the minimum, median and maximum, ignoring None. Return None if there are no values."""
+    known = [value for value in values if value is not None]
+    if not known:
+        return None
+    return {"least": min(known), "median": round(median(known), 6), "most": max(known)}

@@ -12,10 +12,9 @@ Compute the summary statistics of simulation reports.
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 from math import inf, nextafter
-from statistics import median
 from typing import Literal, NamedTuple, TypeAlias
 
 from momlint.base.phrasing import phrase
@@ -329,11 +328,3 @@ class ScriptError(Exception):
     def __init__(self, problem: Problem) -> None:
         super().__init__(problem.message)
         self.problem = problem
-
-
-def spread_of(values: Sequence[float | None]) -> dict[str, float] | None:
-    """Return the minimum, median and maximum, ignoring None. Return None if there are no values."""
-    known = [value for value in values if value is not None]
-    if not known:
-        return None
-    return {"least": min(known), "median": round(median(known), 6), "most": max(known)}

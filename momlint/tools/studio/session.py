@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, TypeAlias
 
 from momlint.base.phrasing import joined
 from momlint.base.writing import FileChanged, Rewrite, rewrite_files
-from momlint.checking.reading import units_of
+from momlint.checking.units import units_of
 from momlint.findings.masking.text import map_strings, mask
 from momlint.report.causes import by_cause
 from momlint.source.patching import Unpatchable

@@ -18,7 +18,7 @@ from momlint.answers.bridged.patterns import PairAnswer, Patterns
 from momlint.answers.bridged.routes import BridgedAnswers
 from momlint.base.clock import cpu_seconds
 from momlint.base.phrasing import counted, joined
-from momlint.checking.requirements import without_broken_links
+from momlint.checking.broken_links import without_broken_links
 from momlint.findings.masking import mask
 from momlint.model.failures import Failure, Scenario
 from momlint.report.causes import by_cause

@@ -11,14 +11,14 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, TypeVar
 
-from momlint.answers.records import LostRoute, MessageQuery
+from momlint.answers.records import Length, LostRoute, MessageQuery, Route, RouteAnswer, Walk
 from momlint.base.clock import cpu_seconds, limited
 from momlint.base.decimals import written
 from momlint.base.errors import ReplayError, TooLarge
 from momlint.base.phrasing import joined
 from momlint.findings.masking import mask
 from momlint.findings.verdict import Condition, Standing, State
-from momlint.model.failures import Length, Route, RouteAnswer, Scenario, Walk
+from momlint.model.failures import Scenario
 from momlint.tools.flow.conditions import CheckedCondition
 from momlint.tools.view.conditions import HopConditions
 from momlint.tools.view.form import DrawnPath, Pair, PairDelivery, Picture, RouteEnd, SourceLocations

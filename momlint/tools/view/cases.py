@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, Final
 
+from momlint.answers.records import Length
 from momlint.base.rule_files import traits_of
 from momlint.findings.verdict import REQUIRED, State
-from momlint.model.failures import Length
 from momlint.model.topology.service_levels import has_service_levels, service_levels
 from momlint.rules.wording import described_level
 from momlint.tools.view.form import Picture

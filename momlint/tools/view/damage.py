@@ -6,18 +6,19 @@ from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from itertools import islice
 from typing import TYPE_CHECKING, NamedTuple
 
+from momlint.answers.records import Damage
 from momlint.base.errors import InputTooLarge, ReplayError, TooLarge
 from momlint.base.phrasing import counted, listed
 from momlint.base.rule_files import traits_of
 from momlint.findings.masking import mask
-from momlint.model.failures import Damage
 from momlint.tools.view.labels import CHARACTER
 from momlint.tools.view.scenarios import failure_in
 from momlint.tools.view.showing import Index, shown
 
 if TYPE_CHECKING:
+    from momlint.answers.records import Answers
     from momlint.findings import Finding
-    from momlint.model.failures import Answers, Scenario
+    from momlint.model.failures import Scenario
     from momlint.tools.view.form import Picture
     from momlint.tools.view.sheets import DrawnBox
 

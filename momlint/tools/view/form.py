@@ -17,8 +17,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
 
+from momlint.answers.records import Damage
 from momlint.base.nouns import BROKER, Noun
-from momlint.model.failures import Damage
 from momlint.model.opened import real_location
 from momlint.source.node_names import NO_NAMES, NodeNames
 from momlint.tools.view.sheets import Sheet

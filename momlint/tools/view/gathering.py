@@ -27,7 +27,7 @@ from momlint.base.errors import InputTooLarge
 from momlint.base.read_cache import caching
 from momlint.base.table_limit import unless_large
 from momlint.checking import FileResult, Options, Unit, analyse_and_adjust, merge, reading
-from momlint.checking.reading import units_of
+from momlint.checking.units import units_of
 from momlint.findings.masking.reports import as_printed
 from momlint.findings.verdict import State
 from momlint.model.opened import without_included

@@ -13,10 +13,9 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from momlint.answers.records import Length, Status
 from momlint.base.phrasing import counted, joined
 from momlint.findings.verdict import RequirementState, State
-from momlint.model import failures
-from momlint.model.failures import Length
 from momlint.tools.view.form import Pair, PairDelivery, Picture, Status
 from momlint.tools.view.results import DrawnRequirement, RequirementSummary, Result
 
@@ -38,7 +37,7 @@ _PREDICATES: Final[dict[Status, tuple[str, str]]] = {
 }
 VIOLATIONS: Final = frozenset[Status]({"leaks", "lost", "late"})
 #: The status with which a diagram shows each answer.
-DRAWN: Final[dict[failures.Status, Status]] = {
+DRAWN: Final[dict[Status, Status]] = {
     "holds": "ok",
     "late": "late",
     "lost": "lost",
@@ -78,7 +77,7 @@ def records_of(
     return records
 
 
-def drawn_counts(counts: Counter[failures.Status]) -> Counter[Status]:
+def drawn_counts(counts: Counter[Status]) -> Counter[Status]:
     """Convert the numbers of routes with each answer to those with each status of a diagram."""
     drawn: Counter[Status] = Counter()
     for status, count in counts.items():

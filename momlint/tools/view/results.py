@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
 
 if TYPE_CHECKING:
+    from momlint.answers.records import Length
     from momlint.findings import Position
     from momlint.findings.verdict import RequirementState
-    from momlint.model.failures import Length
     from momlint.model.topology.forbidden import ForbiddenBrokers
     from momlint.model.topology.takeover import Role
     from momlint.tools.view.spellings import Spelling

@@ -9,9 +9,10 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
+from momlint.answers.records import ANSWER_SECONDS, Route, RouteAnswer
 from momlint.answers.routed.routes import RoutedAnswers
 from momlint.base.decimals import written
-from momlint.model.failures import ANSWER_SECONDS, NOTHING_FAILED, Failure, Route, RouteAnswer, Scenario
+from momlint.model.failures import NOTHING_FAILED, Failure, Scenario
 from momlint.report.changes import describe_overruns
 from momlint.tools.flow.wording import describe_choice, describe_end, have_failed
 from momlint.tools.view.damage import add_damage

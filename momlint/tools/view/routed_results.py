@@ -16,8 +16,9 @@ from momlint.tools.view.requirements import MAX_ROUTES, agreed_summaries, drawn_
 from momlint.tools.view.results import DrawnRequirement, RequirementSummary, WorstCase
 
 if TYPE_CHECKING:
+    from momlint.answers.records import Route, WorstFailure
     from momlint.answers.routed.routes import RoutedAnswers
-    from momlint.model.failures import Route, Scenario, WorstFailure
+    from momlint.model.failures import Scenario
     from momlint.model.topology.resolved import Topic, Topology
 
 #: A page sums up this many requirements, starting with those that do not hold.

@@ -10,8 +10,9 @@ from momlint.tools.view.form import DrawnScenario, StateKind
 
 if TYPE_CHECKING:
     from momlint.answers.bridged.routes import BridgedAnswers
+    from momlint.answers.records import Answers
     from momlint.findings import Finding, Witness
-    from momlint.model.failures import Answers, Scenario
+    from momlint.model.failures import Scenario
     from momlint.tools.view.standbys import Standbys
 
 

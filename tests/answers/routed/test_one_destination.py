@@ -8,11 +8,11 @@ from random import Random
 
 import pytest
 
+from momlint.answers.records import Route as AskedRoute
 from momlint.answers.routed.routes import RoutedAnswers
 from momlint.answers.routed.why import WhyQuery, dependencies_by_graph, overlay_towards
 from momlint.base.access import Access
 from momlint.checking.reading import open_bytes
-from momlint.model.failures import Route as AskedRoute
 from momlint.prove.routed.graph.latency import served_ends
 from tests.reference.routed import Route, RoutedNetwork
 from tests.reference.routed_answers import declared_scenarios, first_path

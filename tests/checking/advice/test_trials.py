@@ -7,7 +7,7 @@ import pytest
 from momlint.base.steps import Meter, add_steps
 from momlint.checking import Options
 from momlint.checking.advice.trials import Budget, Depth, Trials, trial_options
-from momlint.checking.reading import units_of
+from momlint.checking.units import units_of
 from tests.support.repositories import write
 
 CHAIN = """\

@@ -9,9 +9,8 @@ from hypothesis import strategies as st
 
 from momlint.base.tracing import STORE
 from momlint.readers.formats.scripts.shell.interpreter import Interpreter
-from momlint.run.cache.snapshots import restored
+from momlint.run.cache.snapshots import QuotedSources, restored
 from momlint.run.cache.steps import MALFORMED
-from momlint.run.cache.store import QuotedSources
 from tests.run.cache.cached_runs import LISTENER, mutate, write
 from tests.support.budget import seeds
 

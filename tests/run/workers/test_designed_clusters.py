@@ -3,7 +3,7 @@
 import pytest
 
 from momlint.checking import Options
-from momlint.checking.reading import units_of
+from momlint.checking.units import units_of
 from momlint.run.workers.check import check_units
 from tests.reference.bridged_comparison import text_of
 from tests.reference.cluster_generator import PRODUCTS, generate

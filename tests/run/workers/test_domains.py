@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from momlint.checking import Options
-from momlint.checking.reading import units_of
+from momlint.checking.units import units_of
 from momlint.readers.inputs.discovery.discover import discover
 from momlint.run.workers import Processes, Serial, ShardLimits
 from momlint.run.workers.check import check_units

@@ -6,7 +6,7 @@ import pytest
 
 from momlint.base.read_cache import caching
 from momlint.checking import Options
-from momlint.checking.reading import units_of
+from momlint.checking.units import units_of
 from momlint.run.workers import Serial
 from momlint.run.workers.check import check_units, division_note
 from momlint.run.workers.work import make_shards

@@ -12,7 +12,7 @@ import pytest
 
 from momlint.base.errors import UsageError
 from momlint.checking import Options
-from momlint.checking.reading import units_of
+from momlint.checking.units import units_of
 from momlint.readers.inputs.discovery.discover import discover
 from momlint.tools.inventory.export import check_output, tables_of, write_inventory
 from momlint.tools.inventory.rows import TABLES

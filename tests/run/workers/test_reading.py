@@ -12,7 +12,7 @@ import pytest
 from bench.deployments.edge_fleets import SHAPES, write_fleet
 from momlint.base.read_cache import ReadCache
 from momlint.checking import Options, merge
-from momlint.checking.reading import units_of
+from momlint.checking.units import units_of
 from momlint.readers.inputs.discovery.discover import discover
 from momlint.readers.inputs.reading import outlines
 from momlint.readers.products.registry import PRODUCTS

@@ -9,7 +9,7 @@ import pytest
 
 from momlint import State
 from momlint.checking import Options
-from momlint.checking.reading import units_of
+from momlint.checking.units import units_of
 from momlint.model.units import Unit
 from momlint.readers.inputs.discovery.discover import discover
 from momlint.run.workers import Processes, Serial, ShardLimits

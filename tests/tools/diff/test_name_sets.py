@@ -11,7 +11,7 @@ from itertools import product
 
 import pytest
 
-from momlint.answers.bridged.losses import NameSets
+from momlint.answers.bridged.access_lists import NameSets
 from momlint.findings import Position, Span
 from momlint.model.network.facts import NameRule, RuleSyntax
 

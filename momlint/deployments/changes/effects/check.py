@@ -19,9 +19,9 @@ from momlint.checking.base_revision import (
     text_of,
 )
 from momlint.checking.options import Options
-from momlint.checking.reading import units_of
 from momlint.checking.results import FileResult, guarded
 from momlint.checking.suppressions import apply_ignores, ignore_entries
+from momlint.checking.units import units_of
 from momlint.deployments.changes.effects.discarding import DiscardAdvice
 from momlint.deployments.changes.effects.edited_containers import edited_containers
 from momlint.deployments.changes.effects.findings import LOSSES, count_judged, locate, needs_uses, problems_of

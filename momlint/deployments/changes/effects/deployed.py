@@ -9,7 +9,8 @@ from functools import partial
 from typing import Final, NamedTuple
 
 from momlint.base.loading import load
-from momlint.checking.reading import open_unit, units_of
+from momlint.checking.reading import open_unit
+from momlint.checking.units import units_of
 from momlint.deployments.changes.effects.documents import field_value, location_in
 from momlint.deployments.changes.effects.identities import scope_in
 from momlint.deployments.changes.effects.records import FieldValue, ManagedObject, Protection, persistence_of

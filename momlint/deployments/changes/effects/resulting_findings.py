@@ -14,8 +14,8 @@ from momlint.base.phrasing import phrase
 from momlint.checking.merging import add_supplement, locations_of
 from momlint.checking.options import Options
 from momlint.checking.pipeline import lint_unit
-from momlint.checking.reading import units_of
 from momlint.checking.results import FileResult
+from momlint.checking.units import units_of
 from momlint.deployments.changes.effects.findings import locate
 from momlint.deployments.changes.effects.resulting import KeptObject, ResultingState
 from momlint.findings import Finding, Related, Severity

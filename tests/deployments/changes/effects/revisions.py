@@ -6,7 +6,7 @@ from contextlib import chdir
 import yaml
 
 from momlint.base.read_cache import ReadCache
-from momlint.checking.reading import units_of
+from momlint.checking.units import units_of
 from momlint.deployments.changes.effects.deployed import read_deployed
 from momlint.deployments.changes.effects.pairing import compare_deployed
 from momlint.readers.inputs.deployment import contents_of

@@ -6,7 +6,8 @@ import subprocess
 import pytest
 
 from momlint.checking import Options
-from momlint.checking.reading import open_unit, units_of
+from momlint.checking.reading import open_unit
+from momlint.checking.units import units_of
 from momlint.readers.inputs.discovery.discover import discover
 from tests.readers.products.aws.joined_stacks import (
     BY_NAME,
