@@ -16,7 +16,7 @@ from momlint.base.errors import UsageError
 from momlint.base.writing import write_file
 from momlint.model.written_files import LIST_FILE
 from momlint.readers.inputs.kinds import TOPOLOGY, classify, is_yaml
-from momlint.source.utf8 import as_utf8
+from momlint.source.decoding import as_utf8
 
 
 class FileKind(StrEnum):

@@ -1,8 +1,13 @@
-"""Decodes a file into text, handling encodings, byte order marks, line endings and forbidden characters."""
+"""Decodes a file into text, and reports the bytes and characters that YAML does not allow.
+
+`json.detect_encoding` alone selects UTF-8, UTF-16 or UTF-32, from the first four bytes. JSON and YAML 1.2 have the
+same rules for that. `momlint.readers.products.text` adds what a broker does differently, such as reading Latin-1.
+"""
 
 from __future__ import annotations
 
 import bisect
+import codecs
 import json
 import re
 from array import array
@@ -121,7 +126,7 @@ def decode(data: bytes) -> tuple[Text, list[Problem], bool]:
     characters become U+FFFD, and the first of each kind is reported. A file without a byte order mark is binary if it
     has both zero bytes and undecodable bytes.
     """
-    encoding = json.detect_encoding(data)  # JSON and YAML 1.2 have the same rules.
+    encoding = json.detect_encoding(data)
     problems: list[Problem] = []
     try:
         decoded = data.decode(encoding)
@@ -144,6 +149,19 @@ def decode(data: bytes) -> tuple[Text, list[Problem], bool]:
 def with_control_characters(data: bytes) -> str:
     """Return the text that `decode` gives, but replace only the bytes that cannot be decoded."""
     return data.decode(json.detect_encoding(data), "replace")
+
+
+def is_utf16_or_utf32(data: bytes) -> bool:
+    """Return whether `decode` reads this content in another encoding than UTF-8."""
+    return not json.detect_encoding(data).startswith("utf-8")
+
+
+def as_utf8(data: bytes) -> bytes:
+    """Return the content of a file as UTF-8 without a byte order mark, for a search by keyword.
+
+    This reports no invalid byte. Use `decode` to read a file, and never write the result back.
+    """
+    return with_control_characters(data).encode() if is_utf16_or_utf32(data) else data.removeprefix(codecs.BOM_UTF8)
 
 
 def replaced_character(data: bytes, offset: int) -> str | None:
@@ -180,13 +198,7 @@ def _undecodable(text: Text, data: bytes, error: UnicodeDecodeError, encoding: s
         also = phrase("more-invalid-bytes", more=more)
     elif more == 1:
         also = phrase("one-more-invalid-byte")
-    if error.encoding == "utf-8":
-        byte = error.object[error.start]
-        guess = bytes([byte]).decode("cp1252", "replace")
-        meant = phrase("latin1-guess", guess=guess) if guess.isprintable() and guess != REPLACEMENT else ""
-        message = phrase("invalid-utf8", byte=byte, meant=meant, also=also)
-    else:
-        message = phrase("invalid-bytes", encoding=_shown(encoding), also=also)
+    message = phrase("invalid-bytes", encoding=_shown(error.encoding), also=also)
     return Problem("MOM101", text.span(index, index + 1), message, "save the file as UTF-8")
 
 

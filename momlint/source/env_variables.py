@@ -6,7 +6,7 @@ import errno
 import io
 
 from momlint.base.phrasing import phrase
-from momlint.source.utf8 import as_utf8
+from momlint.source.decoding import as_utf8
 
 #: The parser is slow, and no process can start with an environment that is much larger.
 MAX_CHARACTERS = 1_000_000

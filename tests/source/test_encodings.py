@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import pytest
 
+from momlint.source.decoding import as_utf8, is_utf16_or_utf32
+from momlint.source.patching import Patches, Unpatchable
 from tests.source.reading import at, child, only_problem, plain, read, root_of
 
 TEXT = "größe: 1\r\n😀: [a]\r\n"
+WIDE_ENCODINGS = ["utf-16-le", "utf-16-be", "utf-32-le", "utf-32-be"]
 
 
 @pytest.mark.parametrize(
@@ -27,20 +30,19 @@ def test_unicode_encodings(encoding: str, mark: str) -> None:
         (
             b"a: 1\nn\xc3\xa4me: Z\xfcrich\n",
             "2:8-2:9",
-            "byte 0xFC is not valid UTF-8 (it would be `ü` in Windows-1252 or Latin-1)",
+            "the bytes here are not valid UTF-8",
         ),
-        (b"\xff\n", "1:1-1:2", "byte 0xFF is not valid UTF-8 (it would be `ÿ` in Windows-1252 or Latin-1)"),
-        (b"a: \xe2\x82", "1:4-1:5", "byte 0xE2 is not valid UTF-8 (it would be `â` in Windows-1252 or Latin-1)"),
+        (b"\xff\n", "1:1-1:2", "the bytes here are not valid UTF-8"),
+        (b"a: \xe2\x82", "1:4-1:5", "the bytes here are not valid UTF-8"),
         (
             b"a: \xed\xa0\x80\n",
             "1:4-1:5",
-            "byte 0xED is not valid UTF-8 (it would be `í` in Windows-1252 or Latin-1); "
-            "2 more byte sequences are also invalid",
+            "the bytes here are not valid UTF-8; 2 more byte sequences are also invalid",
         ),
         (
             b"\xef\xbb\xbfa: \x81 # \xef\xbf\xbd\r\nb: \x81",
             "1:4-1:5",
-            "byte 0x81 is not valid UTF-8; one more byte sequence is also invalid",
+            "the bytes here are not valid UTF-8; one more byte sequence is also invalid",
         ),
         ("a: b".encode("utf-16") + b"c", "1:5-1:6", "the bytes here are not valid UTF-16"),
         (b"\xfe\xff\x00a\xd8\x00\x00b", "1:2-1:3", "the bytes here are not valid UTF-16"),
@@ -92,3 +94,31 @@ def test_binary_files_are_rejected(data: bytes) -> None:
     assert problem.code == "MOM101"
     assert problem.message.startswith("this is not a text file")
     assert read(data).documents == []
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", *WIDE_ENCODINGS])
+@pytest.mark.parametrize("mark", ["", "\ufeff"], ids=["plain", "marked"])
+def test_a_keyword_search_gets_utf8(encoding: str, mark: str) -> None:
+    text = "#" + "\U0001f4e8" * 2000 + "\nlistener 1883\n"
+    data = (mark + text).encode(encoding)
+    assert as_utf8(data) == text.encode()
+    assert is_utf16_or_utf32(data) == (encoding != "utf-8")
+
+
+def test_utf16_may_start_without_a_zero_byte() -> None:
+    data = "名前: a\n".encode("utf-16")
+    assert is_utf16_or_utf32(data)
+    assert as_utf8(data) == "名前: a\n".encode()
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", *WIDE_ENCODINGS])
+def test_a_damaged_file_is_still_found_and_reported(encoding: str) -> None:
+    data = ("momlint: 1\n# " + "\ud800x" * 3000).encode(encoding, "surrogatepass")
+    assert as_utf8(data).startswith(b"momlint: 1\n")
+    assert [problem.code for problem in read(data).problems] == ["MOM101"]
+
+
+@pytest.mark.parametrize("encoding", ["latin-1", "utf-16", "utf-32", *WIDE_ENCODINGS])
+def test_a_fix_refuses_a_file_that_it_could_not_write_back(encoding: str) -> None:
+    with pytest.raises(Unpatchable, match="only UTF-8"):
+        Patches("name: Zürich\n".encode(encoding))

@@ -2,7 +2,7 @@
 
 Read recovery tables from CSV, including files that a spreadsheet has saved.
 
-The reader accepts UTF-8, and UTF-16 with a byte order mark. It detects the delimiter and ignores the case of column
+The reader accepts the same encodings as the YAML reader. It detects the delimiter and ignores the case of column
 names. It skips empty rows, and title lines above the header.
 
 Provide name resolution, column checks and problem records for the CSV and Parquet readers.
@@ -10,10 +10,10 @@ Provide name resolution, column checks and problem records for the CSV and Parqu
 
 from __future__ import annotations
 
-import codecs
 import csv
 import gc
 import io
+import json
 import os
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -108,9 +108,9 @@ def column_names(header: Iterable[str]) -> list[str]:
 
 
 def _encoding(data: BinaryIO) -> str:
-    start = data.read(2)
+    encoding = json.detect_encoding(data.read(4))
     data.seek(0)
-    return "utf-16" if start in (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE) else "utf-8-sig"
+    return encoding
 
 
 def _csv_parts(stream: TextIO, names: TableNames) -> Iterator[RouteBatch]:

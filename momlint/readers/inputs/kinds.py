@@ -14,7 +14,7 @@ from momlint.base.loading import load
 from momlint.readers.formats.registry import DOCUMENT_SUFFIXES, FORMATS
 from momlint.readers.formats.searched_folders import LOCK_FILES
 from momlint.readers.inputs.packagings import known_products
-from momlint.source.utf8 import as_utf8
+from momlint.source.decoding import as_utf8
 
 TOPOLOGY: Final = "topology"
 #: The kind of a file that could define links and has no reader.

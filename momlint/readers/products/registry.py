@@ -14,7 +14,7 @@ from momlint.readers.products.pipelines import REDPANDA_CONNECT
 from momlint.readers.products.product import ManagedService, Product, has, has_line
 from momlint.readers.products.qpid import QPID
 from momlint.readers.products.rabbitmq import RABBITMQ
-from momlint.source.utf8 import as_utf8
+from momlint.source.decoding import as_utf8
 
 #: The products by kind. Detection tries them in this order.
 PRODUCTS: Final[dict[str, Product]] = {

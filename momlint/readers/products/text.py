@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from momlint.base.phrasing import fields_of, phrase, reason_of
 from momlint.findings import Problem
-from momlint.source.decoding import REPLACEMENT, Text, decode
+from momlint.source.decoding import REPLACEMENT, Text, decode, is_utf16_or_utf32
 from momlint.source.files import File, Files
 
 
@@ -26,7 +26,7 @@ def read_text(data: bytes, file: str, *, latin1: bool = False) -> tuple[Text, li
 
 def wide_encoding_problems(file: File, text: Text) -> list[Problem]:
     """Return the problem of a file in UTF-16 or UTF-32, for a broker that reads neither."""
-    if b"\0" not in file.data[:4] or REPLACEMENT in text.text:
+    if not is_utf16_or_utf32(file.data) or REPLACEMENT in text.text:
         return []  # `read_text` reports a damaged or binary file.
     return [Problem("MOM813", text.span(0, 0), phrase("wide-encoding"), "save it as UTF-8", file=file.name)]
 

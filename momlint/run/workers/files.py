@@ -31,8 +31,8 @@ from momlint.readers.inputs.kinds import TOPOLOGY, kind_of_named
 from momlint.readers.inputs.reading.outlines import BrokerOutline, read_outline
 from momlint.run.workers.work import BlockWork, FileWork, JobInputs, Runner, SingleWork, UnitFault, make_shards
 from momlint.source.collector import collector_paused
+from momlint.source.decoding import as_utf8
 from momlint.source.given_tables import GivenTable
-from momlint.source.utf8 import as_utf8
 from momlint.source.workspace import ReadTimeout, Workspace, attempt
 
 #: Every task of a stage receives its text, so a stage takes no further topology once it has this many bytes.

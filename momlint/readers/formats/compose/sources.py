@@ -11,7 +11,7 @@ from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.readers.formats.compose.checkout import in_checkout
 from momlint.readers.formats.known_products import Products
-from momlint.source.decoding import Text, decode
+from momlint.source.decoding import Text, decode, is_utf16_or_utf32
 from momlint.source.values import PackagingFile, Scalar, Table, folder_of
 
 #: The advice for a construct that Compose itself can evaluate.
@@ -51,7 +51,7 @@ class Sources:
             if not is_text:
                 raise OSError(errno.EINVAL, phrase("not-text"))
             self._decoded[file] = text
-            if b"\0" in data[:4]:
+            if is_utf16_or_utf32(data):
                 self._wide.add(file)
         return PackagingFile(file, self.texts.setdefault(file, self._decoded[file]), folder or folder_of(file))
 

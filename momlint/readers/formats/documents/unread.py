@@ -10,8 +10,7 @@ from momlint.readers.formats.known_products import Products
 from momlint.readers.formats.registry import DOCUMENT_SUFFIXES
 from momlint.readers.formats.signatures import LinkSignature
 from momlint.readers.formats.unread import find, problem_at
-from momlint.source.decoding import decode
-from momlint.source.utf8 import as_utf8
+from momlint.source.decoding import as_utf8, decode
 
 
 def find_in_input(name: str, data: bytes, products: Products, *, built: bool = False) -> list[Problem]:

@@ -12,7 +12,7 @@ from momlint.base.read_cache import real_path
 from momlint.base.search import reachable
 from momlint.readers.formats.terraform import MODULE_SUFFIXES, VARIABLE_SUFFIXES
 from momlint.readers.formats.terraform.roots import Root, assign_variable_files, local_calls
-from momlint.source.utf8 import as_utf8
+from momlint.source.decoding import as_utf8
 from momlint.source.values import folder_of, join
 
 _CODE_SUFFIXES = (*MODULE_SUFFIXES, ".tf.json", ".tofu.json")

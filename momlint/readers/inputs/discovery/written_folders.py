@@ -15,7 +15,7 @@ from momlint.base.read_cache import once_per_run, real_path
 from momlint.model.written_files import COMPOSE_FILE, LIST_FILE, InvalidList, WrittenFolder, read_list
 from momlint.readers.inputs.discovery.walking import FolderWalk, slashed
 from momlint.readers.inputs.kinds import TOPOLOGY
-from momlint.source.utf8 import as_utf8
+from momlint.source.decoding import as_utf8
 from momlint.source.workspace import Workspace, attempt
 
 #: A search around a design opens no further folder after this many entries. It takes the nearest folders first.

@@ -20,8 +20,8 @@ from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint
 from momlint.readers.inputs.packagings import known_products
 from momlint.readers.inputs.provisioning.setup_targets import attachments
 from momlint.readers.inputs.reading.packages import read_packages
+from momlint.source.decoding import as_utf8
 from momlint.source.template_variables import unknown_names
-from momlint.source.utf8 import as_utf8
 from momlint.source.workspace import Workspace, attempt, enclosing_folders
 
 if TYPE_CHECKING:

@@ -15,7 +15,7 @@ from momlint.readers.formats.model import Project, UnreadWorkload
 from momlint.readers.inputs.kinds import LAUNCHER
 from momlint.readers.inputs.packagings import known_products
 from momlint.readers.products.distributions import DISTRIBUTIONS
-from momlint.source.utf8 import as_utf8
+from momlint.source.decoding import as_utf8
 from momlint.source.values import folder_of
 from momlint.source.workspace import Workspace, attempt
 

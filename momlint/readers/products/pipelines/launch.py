@@ -17,9 +17,9 @@ from momlint.readers.products.container_files import may_change_files
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.pipelines import BROKER_KEY, REDPANDA_CONNECT
 from momlint.readers.products.pipelines.model import DECLARE, Pipelines
+from momlint.source.decoding import as_utf8
 from momlint.source.files import File
 from momlint.source.origin import Sourced
-from momlint.source.utf8 import as_utf8
 
 _PROGRAM: Final = re.compile(r"benthos|\bbento(?![a-z])|redpanda(?:data/|-| )connect|\brpk connect")
 _STOCK_IMAGE: Final = re.compile(

@@ -14,7 +14,7 @@ from momlint.plan.recovery.write import write_recovery
 from tests.prove.routed.recovery.topologies import expand, triangle
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", "utf-32"])
 @pytest.mark.parametrize(
     ("text", "line"),
     [

@@ -106,8 +106,8 @@ def test_a_tool_without_a_reader_hides_the_values_that_it_passes(file, text, cou
     assert stated_values(file, text) == [""] * count
 
 
-@pytest.mark.parametrize("encoding", ["utf-16", "utf-8-sig"])
-def test_a_powershell_script_may_have_a_byte_order_mark(encoding):
+@pytest.mark.parametrize("encoding", ["utf-16", "utf-16-le", "utf-32", "utf-8-sig"])
+def test_a_powershell_script_may_have_any_unicode_encoding(encoding):
     assert stated_values("Up.ps1", f"helm install gate ours/gate {SET}\r\n", encoding) == ["up: a.example.org"]
 
 

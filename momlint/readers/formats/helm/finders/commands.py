@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import posixpath
 import re
-from codecs import BOM_UTF16_BE, BOM_UTF16_LE
 from collections.abc import Iterator, Sequence
 
 from momlint.base.phrasing import phrase
@@ -18,6 +17,7 @@ from momlint.readers.formats.kubernetes.discovery.repository import YAML, Manife
 from momlint.readers.formats.scripts.runs import ROOT
 from momlint.readers.formats.scripts.shell.options import CommandOptions
 from momlint.readers.formats.scripts.shell.strings import Str
+from momlint.source.decoding import as_utf8
 from momlint.source.values import Scalar
 
 _ACTIONS = ("install", "upgrade", "template")
@@ -41,8 +41,8 @@ _TILT_CALL = re.compile(r"""\bhelm(?:_resource\([^,()]*,|\()\s*["'](?P<chart>[^\
 def find(repository: ManifestRepository) -> Iterator[HelmChartRelease]:
     """Yield a release for each command. A command in a document is no evidence of a release."""
     for file, data in (repository.matching(b"(?i)helm") | repository.other_files(_is_other_script, "(?i)helm")).items():
-        # Windows PowerShell saves scripts as UTF-16. Any other file with a zero byte is a binary.
-        letters = data.replace(b"\0", b"") if data.startswith((BOM_UTF16_LE, BOM_UTF16_BE)) else data
+        # Windows PowerShell saves scripts as UTF-16. A file with a NUL character is a binary.
+        letters = as_utf8(data)
         is_candidate = b"helm" in letters.lower() and any(action.encode() in letters for action in _ACTIONS)
         if is_candidate and not unread.is_ignored(file) and "/templates/" not in f"/{file}" and b"\0" not in letters:
             for words in commands_in(repository.source(file), repository):

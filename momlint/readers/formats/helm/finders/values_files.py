@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import re
-from codecs import BOM_UTF8
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
 
@@ -12,7 +11,7 @@ from momlint.base.screening import NameTest
 from momlint.readers.formats.helm import CHART, is_helmfile
 from momlint.readers.formats.helm.releases import HelmChartRelease
 from momlint.readers.formats.kubernetes.discovery.repository import YAML, ManifestRepository, environment_of, words_of
-from momlint.source.utf8 import as_utf8
+from momlint.source.decoding import as_utf8
 from momlint.source.values import Scalar, folder_of, join, walk
 
 _HINTS = frozenset(("values", "env", "envs", "environments", "overrides"))
@@ -89,7 +88,7 @@ def _keys(data: bytes) -> set[tuple[bytes, ...]]:
     """Return the paths of the first two levels. Parsing every YAML file of a repository would take too long."""
     keys: set[tuple[bytes, ...]] = set()
     top, indent = b"", b""
-    for spaces, key in _KEY.findall(as_utf8(data).removeprefix(BOM_UTF8)):
+    for spaces, key in _KEY.findall(as_utf8(data)):
         if not spaces:
             top, indent = key, b""
             keys.add((top,))

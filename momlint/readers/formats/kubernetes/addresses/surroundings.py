@@ -27,8 +27,7 @@ from momlint.readers.formats.kubernetes.policies.reading import (
 )
 from momlint.readers.formats.kubernetes.policies.selectors import ABSENT, UNKNOWN
 from momlint.readers.formats.reachability import DirectedPolicy, Namespace
-from momlint.source.decoding import decode
-from momlint.source.utf8 import as_utf8
+from momlint.source.decoding import as_utf8, decode
 from momlint.source.values import Invalid, PackagingFile, Scalar, Table, folder_of, join, walk
 
 #: Matches the definition of a policy of any kind, in YAML, JSON, a script or Terraform.

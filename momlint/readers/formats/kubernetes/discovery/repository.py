@@ -19,7 +19,7 @@ from momlint.readers.formats.known_products import Products
 from momlint.readers.formats.kubernetes import document_ranges
 from momlint.readers.formats.kubernetes.discovery.go_templates import parse_template
 from momlint.readers.formats.searched_folders import is_vendor
-from momlint.source.utf8 import as_utf8
+from momlint.source.decoding import as_utf8
 from momlint.source.value_parsing import parse
 from momlint.source.values import Invalid, PackagingFile, Scalar, Table, folder_of, join, text_at
 
