@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from momlint.base.access import MAX_MEGABYTES, MEGABYTE, Access
 from momlint.base.globs import matches
+from momlint.base.loading import load
 from momlint.base.table_limit import LARGE_ROWS
 from momlint.findings import (
     OWN_FAULT,
@@ -133,6 +134,7 @@ class Options:
             nusmv=self.nusmv,
             solver=self.solver,
             sections=self.sections,
+            coverage=load("momlint.answers.routed.coverage:section") if "coverage" in self.sections else None,
             certificate_folder=self.certificate_folder,
             spread=spread,
             policies=self.policies,

@@ -7,7 +7,6 @@ from functools import partial
 
 from momlint.base.read_cache import real_path
 from momlint.base.table_limit import LARGE_ROWS, LargeTables, stopping_at
-from momlint.checking.reading import preview_topology
 from momlint.model.units import Deployment, Unit
 from momlint.readers import interface
 from momlint.readers.inputs.discovery.discover import STDIN, fallback_kind, kind_on_disk
@@ -64,6 +63,8 @@ def _parts(topology: str, workspace: Workspace) -> list[str]:
     files = [topology]
     data = b"" if topology == STDIN else as_utf8(workspace.topology_access(topology).read(topology))
     if any(key in data for key in (b"include", b"config", b"recovery")) or _TABLE_NAME.search(data):
+        from momlint.checking.reading import preview_topology  # The hook loads no parser if no changed file matters.
+
         try:
             with stopping_at(LARGE_ROWS):
                 opened = preview_topology(topology, workspace)

@@ -16,11 +16,9 @@ from momlint.base.errors import UsageError
 from momlint.base.phrasing import phrase
 from momlint.base.spreading import workers_allowed
 from momlint.base.tracing import STORE
-from momlint.checking.reading import open_unit
 from momlint.findings import OWN_FAULT
 from momlint.findings.baseline import NEVER, Baseline, of_findings
 from momlint.findings.verdict import Status
-from momlint.model.opened import Opened, without_included
 from momlint.model.units import file_count, first_file
 from momlint.readers.inputs.discovery import discover
 from momlint.readers.inputs.discovery.discover import STDIN
@@ -45,12 +43,13 @@ if TYPE_CHECKING:
     from momlint.checking.pipeline import Finish
     from momlint.comparison.comparing import BaseComparison
     from momlint.findings import Finding, Report
+    from momlint.model.opened import Opened
     from momlint.run.cache.results import RunCache, UnitCache
     from momlint.run.settings import Config
 
 
 #: Opens a topology file. The second argument opens all of it, within the time limit.
-Opener: TypeAlias = Callable[[str, Callable[[], Opened]], Opened]
+Opener: TypeAlias = "Callable[[str, Callable[[], Opened]], Opened]"
 
 
 def open_units(
@@ -60,11 +59,15 @@ def open_units(
 
     Add those that cannot be read to `Inputs.failures`. See `momlint.readers.inputs.census` for `remainders`.
     """
+    from momlint.model.opened import without_included
+
     with run.inputs.reading():
         return without_included(_open_each(run, read_stdin, opener, remainders=remainders))
 
 
 def _open_each(run: Run, read_stdin: Callable[[], bytes], opener: Opener | None, *, remainders: bool) -> list[Opened]:
+    from momlint.checking.reading import open_unit  # The hook loads no parser if no changed file matters.
+
     read_stdin = run.inputs.take_piped_packaging(read_stdin)
     options, opened = run.options, []
     for unit in run.inputs.units(supplements=remainders):

@@ -22,11 +22,10 @@ from momlint.model.bridged.link_filters import PrefixIndex, prefix_of
 from momlint.model.bridged.topic_sets import Constrained, Constraint, whole
 from momlint.model.failures import Scenario
 from momlint.prove.bridged.deliveries.judge import check_requirements
-from momlint.prove.bridged.failures.single_failures import NormalDeliveries
+from momlint.prove.bridged.failures.single_failures import NormalDeliveries, interrupted_deliveries
 from momlint.prove.bridged.graph.arrivals import bit_set, members_of
 from momlint.prove.bridged.loops.search import REDUCE_FROM, Outcomes
 from momlint.prove.bridged.loops.shards import AnalysedClass
-from momlint.rules.bridged.failures.lost_routes import interrupted_deliveries
 
 if TYPE_CHECKING:
     from momlint.answers.bridged.routes import BridgedAnswers

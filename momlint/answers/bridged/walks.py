@@ -22,13 +22,13 @@ the same brokers, except at the two leaves themselves. One search therefore serv
 
 from __future__ import annotations
 
+import itertools
 import math
 from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from fractions import Fraction
 from functools import cache, cached_property, lru_cache, reduce
-from itertools import count
 from operator import or_
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -133,7 +133,7 @@ def _hops(net: BridgedNetwork, followed: Followed) -> Iterator[tuple[int, int, i
         return {target: reduce(or_, (near.get(spot, 0) for spot in spots), 0) for target, spots in accepted}
 
     waiting = dict(within(None))
-    for limit in count():
+    for limit in itertools.count():
         for target, origins in within(limit).items():
             if new := origins & waiting.get(target, 0):
                 waiting[target] ^= new

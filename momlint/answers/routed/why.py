@@ -94,9 +94,9 @@ def answer(loaded: LoadedTopology, question: WhyQuery, engine: Engine, seconds: 
         path = _path_lines(lines, question)
         return DeliveryExplanation(arrives=True, walk=walk, end="arrived", lines=result, either=either, path=path)
     # The message is lost. Let the SMT engine confirm that where it can, and then find a fix.
-    if engine != "graph" and question.basis != "both" and not question.failed_ends:
-        if dependencies_by_smt(question, _limits(seconds)) is not None:
-            raise _disagreement(question)
+    can_confirm = engine != "graph" and question.basis != "both" and not question.failed_ends
+    if can_confirm and dependencies_by_smt(question, _limits(seconds)) is not None:
+        raise _disagreement(question)
     fix = smallest_fix(question)
     _replay(question, fix)
     fixed_path = tuple(names[broker] for broker in fix.walk)

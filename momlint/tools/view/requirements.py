@@ -13,7 +13,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from momlint.answers.records import Length, Status
+from momlint.answers.records import Length
 from momlint.base.phrasing import counted, joined
 from momlint.findings.verdict import RequirementState, State
 from momlint.tools.view.form import Pair, PairDelivery, Picture, Status

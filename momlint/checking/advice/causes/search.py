@@ -1,4 +1,4 @@
-"""Tries the relaxations in order, and picks those that stand out.
+"""Tries the proposals in order, and picks those that stand out.
 
 Tries the repair that a loop or a duplicate carries against the requirements that go beyond delivery.
 
@@ -32,8 +32,8 @@ from momlint.checking.advice.causes.wording import Repaired, add_suspects, cause
 from momlint.checking.advice.corrections import Correction, at_correction
 from momlint.checking.advice.edits import Act, DataEdit, Edits
 from momlint.checking.advice.proposals.brokers import is_about_members, is_empty_standby
-from momlint.checking.advice.proposals.form import Relaxation, Tier
-from momlint.checking.advice.proposals.listing import relaxations_for
+from momlint.checking.advice.proposals.form import Proposal, Tier
+from momlint.checking.advice.proposals.listing import proposals_for
 from momlint.checking.advice.symptoms import Estate, Extents, Graph, Symptoms, is_about_input, route_of
 from momlint.checking.advice.trials import (
     UNDELIVERED,
@@ -66,7 +66,7 @@ if TYPE_CHECKING:
 
 #: The search looks for this many causes in one file.
 _MAX_CAUSES: Final = 3
-#: After one relaxation has passed, this many others of its tier get a replay, if they have this share of its rating.
+#: After one proposal has passed, this many others of its tier get a replay, if they have this share of its rating.
 _MAX_RIVALS, _RIVAL_SHARE = 6, 0.6
 
 _MAX_INSTRUCTIONS = 4
@@ -133,11 +133,11 @@ class _Search:
         #: The repairs that the latest findings carry themselves.
         self.removal: Removal | None = None
         self._has_suppressions = suppresses_undelivered(result)
-        #: The relaxation that has passed both checks, while the search looks for its rivals.
-        self._passed: Relaxation | None = None
+        #: The proposal that has passed both checks, while the search looks for its rivals.
+        self._passed: Proposal | None = None
 
     def repairs(self, findings: Sequence[Finding]) -> list[Repaired]:
-        """Return the relaxations of different lines that remove the most findings. The first has had a whole check."""
+        """Return the proposals of different lines that remove the most findings. The first has had a whole check."""
         if not any(finding.severity is Severity.ERROR or traits_of(finding.code).symptoms for finding in findings):
             return []
         symptoms = Symptoms(self._estate, findings)
@@ -150,19 +150,19 @@ class _Search:
             return []
         self.removal = Removal(self._estate.topology, findings, self._checks, before)
         replay = Replay(self._checks, before, symptoms, self._accepted)
-        relaxations = relaxations_for(symptoms, findings)
-        likely = [relaxation for relaxation in relaxations if relaxation.tier is not Tier.GUESS]
-        partial: list[tuple[int, Relaxation]] = []
+        proposals = proposals_for(symptoms, findings)
+        likely = [proposal for proposal in proposals if proposal.tier is not Tier.GUESS]
+        partial: list[tuple[int, Proposal]] = []
         if repairs := self._complete(replay, likely, findings, partial):
             return repairs
         if self.removal.is_available and self.removal.is_safe():
             return []  # The findings have a repair of their own, which is no guess.
-        if repairs := self._complete(replay, relaxations[len(likely) :], findings, []):
+        if repairs := self._complete(replay, proposals[len(likely) :], findings, []):
             return repairs
         # The file may have several mistakes. A number that repairs only a part is probably right, though.
-        for _, relaxation in sorted(partial, key=lambda pair: pair[0]):
-            is_doubtful = relaxation.proviso or relaxation.tier >= Tier.CONCESSION
-            repair = None if is_doubtful else self._verified(relaxation, findings)
+        for _, proposal in sorted(partial, key=lambda pair: pair[0]):
+            is_doubtful = proposal.proviso or proposal.tier >= Tier.CONCESSION
+            repair = None if is_doubtful else self._verified(proposal, findings)
             if repair is not None and _is_separate(repair, findings):
                 return [repair]
         return []
@@ -170,30 +170,30 @@ class _Search:
     def _complete(
         self,
         replay: Replay,
-        relaxations: Sequence[Relaxation],
+        proposals: Sequence[Proposal],
         findings: Sequence[Finding],
-        partial: list[tuple[int, Relaxation]],
+        partial: list[tuple[int, Proposal]],
     ) -> list[Repaired]:
-        """Return the first relaxation that leaves no fault in its replay and passes a whole check, with its rivals."""
-        for _, group in groupby(relaxations, key=lambda each: (each.tier, each.changes_requirement)):
+        """Return the first proposal that leaves no fault in its replay and passes a whole check, with its rivals."""
+        for _, group in groupby(proposals, key=lambda each: (each.tier, each.changes_requirement)):
             tier = list(group)
             passing = self._passing(replay, tier, partial)
-            for relaxation in passing:
-                if repair := self._verified(relaxation, findings):
+            for proposal in passing:
+                if repair := self._verified(proposal, findings):
                     repair = self._best_at_place(repair, tier, findings)
                     return [repair, *self._rivals(repair, passing, findings)]
                 if not self._checks.may_check:
                     return []
-                if (refused := self._checks.in_full(relaxation.edits)) is not None:
+                if (refused := self._checks.in_full(proposal.edits)) is not None:
                     replay.learn(refused)
         return []
 
-    def _best_at_place(self, repair: Repaired, tier: Sequence[Relaxation], findings: Sequence[Finding]) -> Repaired:
+    def _best_at_place(self, repair: Repaired, tier: Sequence[Proposal], findings: Sequence[Finding]) -> Repaired:
         """Return the edit of the same entry or cell that removes the most findings. A replay has only a sample."""
-        for other in tier[tier.index(repair.relaxation) + 1 :]:
+        for other in tier[tier.index(repair.proposal) + 1 :]:
             if all(map(repair.removes, findings)) or not self._checks.has_spare_work:
                 break
-            if (other.file, other.span) == (repair.relaxation.file, repair.relaxation.span):
+            if (other.file, other.span) == (repair.proposal.file, repair.proposal.span):
                 better = self._verified(other, findings)
                 if better is not None and better.removed > repair.removed:
                     repair = better
@@ -202,53 +202,53 @@ class _Search:
     def at_correction(self, finding: Finding, repairs: Sequence[Repaired]) -> Finding:
         """Move an undelivered message to a misspelt word or to swapped ends, as `momlint.checking.advice.corrections` would."""
         corrections = []
-        for relaxation, after, _ in repairs:
-            if (miss := relaxation.correction) is not None and after is not None:
+        for proposal, after, _ in repairs:
+            if (miss := proposal.correction) is not None and after is not None:
                 _, old, new = miss.replacements[0]
                 is_in_use = miss.kind == "spelling" and not self._estate.near_misses.is_stray(old, new)
-                corrections.append(Correction(miss, (), len(after.faults), relaxation.changes_requirement, is_in_use))
+                corrections.append(Correction(miss, (), len(after.faults), proposal.changes_requirement, is_in_use))
         if finding.code != UNDELIVERED or not corrections or self._has_suppressions:
             return finding
         return at_correction(finding, corrections, self._estate.required)
 
     def _passing(
-        self, replay: Replay, tier: Sequence[Relaxation], partial: list[tuple[int, Relaxation]]
-    ) -> Iterator[Relaxation]:
-        """Yield the relaxations that leave no fault in a replay. Add those that leave fewer faults to `partial`."""
+        self, replay: Replay, tier: Sequence[Proposal], partial: list[tuple[int, Proposal]]
+    ) -> Iterator[Proposal]:
+        """Yield the proposals that leave no fault in a replay. Add those that leave fewer faults to `partial`."""
         self._passed = None
         rivals = 0
-        for relaxation in tier:
+        for proposal in tier:
             can_be_confirmed = self._passed is not None or self._checks.may_check
             if self._checks.is_exhausted or rivals == _MAX_RIVALS or not can_be_confirmed:
                 return
             if self._passed is not None:
                 if not self._checks.has_spare_work:
                     return
-                is_same_line = relaxation.line == self._passed.line or relaxation.is_shared
-                if is_same_line or relaxation.rating < _RIVAL_SHARE * self._passed.rating:
+                is_same_line = proposal.line == self._passed.line or proposal.is_shared
+                if is_same_line or proposal.rating < _RIVAL_SHARE * self._passed.rating:
                     continue
                 rivals += 1
-            faults = replay.faults_after(relaxation.edits)
+            faults = replay.faults_after(proposal.edits)
             if faults == 0:
-                yield relaxation
+                yield proposal
             elif faults is not None:
-                partial.append((faults, relaxation))
+                partial.append((faults, proposal))
 
-    def _rivals(self, repair: Repaired, passing: Iterator[Relaxation], findings: Sequence[Finding]) -> list[Repaired]:
-        self._passed = repair.relaxation
+    def _rivals(self, repair: Repaired, passing: Iterator[Proposal], findings: Sequence[Finding]) -> list[Repaired]:
+        self._passed = repair.proposal
         rivals: dict[object, Repaired] = {}
-        for relaxation in passing:
-            if relaxation.line not in rivals:
-                checked = self._checks.in_full(relaxation.edits)
+        for proposal in passing:
+            if proposal.line not in rivals:
+                checked = self._checks.in_full(proposal.edits)
                 if checked is None:
-                    rivals[relaxation.line] = Repaired(relaxation, None)
-                elif rival := self._verified(relaxation, findings):
-                    rivals[relaxation.line] = rival
+                    rivals[proposal.line] = Repaired(proposal, None)
+                elif rival := self._verified(proposal, findings):
+                    rivals[proposal.line] = rival
         return list(rivals.values())
 
-    def _verified(self, relaxation: Relaxation, findings: Sequence[Finding]) -> Repaired | None:
-        """Return a relaxation if a check of the whole topology shows that it removes a finding and breaks nothing."""
-        before, after = self._checks.before, self._checks.in_full(relaxation.edits)
+    def _verified(self, proposal: Proposal, findings: Sequence[Finding]) -> Repaired | None:
+        """Return a proposal if a check of the whole topology shows that it removes a finding and breaks nothing."""
+        before, after = self._checks.before, self._checks.in_full(proposal.edits)
         if before is None or after is None or not after.improves_on(before):
             return None
         if after.routes < before.routes:
@@ -258,7 +258,7 @@ class _Search:
             finding for finding in findings if traits_of(finding.code).symptoms or is_about_input(finding)
         ] or findings
         removed = frozenset(Comparison(findings, after.faults).removed)
-        return None if removed.isdisjoint(main) else Repaired(relaxation, after, removed)
+        return None if removed.isdisjoint(main) else Repaired(proposal, after, removed)
 
 
 def _is_separate(repair: Repaired, findings: Sequence[Finding]) -> bool:

@@ -1,6 +1,6 @@
-"""Words the root cause that some relaxations have shown.
+"""Words the root cause that some proposals have shown.
 
-Groups the findings that no relaxation removes, and shows the entries that they depend on. It accuses no line.
+Groups the findings that no proposal removes, and shows the entries that they depend on. It accuses no line.
 
 Findings belong together if they cut off the same brokers, or brokers of the same entry. Their suspects are the entries
 of the links that cross the cut. The suspect of an exceeded latency budget is the slowest link of its path. A shadowed
@@ -20,13 +20,13 @@ from momlint.base.rule_files import traits_of
 from momlint.base.spelling import WORD
 from momlint.checking.advice.edits import as_text
 from momlint.checking.advice.proposals.brokers import is_about_members
-from momlint.checking.advice.proposals.form import Relaxation, Tier
+from momlint.checking.advice.proposals.form import Proposal, Tier
 from momlint.checking.advice.trials import Outcome
 from momlint.findings import Finding, Related, Severity, plainest_first
 from momlint.findings.root_causes import CutExtent, RootCause
 from momlint.model.failures import Failure
 from momlint.model.topology.written_nodes import value_place
-from momlint.prove.exemptions import with_uplink_advice
+from momlint.rules.failures import with_uplink_advice
 from momlint.source.nodes import MappingNode
 
 if TYPE_CHECKING:
@@ -42,9 +42,9 @@ _MAX_SUSPECTS: Final = 2
 
 
 class Repaired(NamedTuple):
-    """A relaxation that has passed its replay. `after` is its check of the whole topology, if it has had one."""
+    """A proposal that has passed its replay. `after` is its check of the whole topology, if it has had one."""
 
-    relaxation: Relaxation
+    proposal: Proposal
     after: Outcome | None
     #: The findings that the whole check lacks.
     removed: frozenset[Finding] = frozenset()
@@ -56,28 +56,28 @@ class Repaired(NamedTuple):
 
 def cause_from(estate: Estate, repairs: Sequence[Repaired], findings: Sequence[Finding], extents: Extents) -> RootCause:
     """Return the cause of the findings that the first repair removes. With several repairs, it accuses no line."""
-    (relaxation, after, _), *rivals = repairs
+    (proposal, after, _), *rivals = repairs
     assert after is not None
     stranded = stranded_names(estate, findings)
     extent = extents.of(findings) if stranded else None
-    advice = _advice(relaxation, relaxation.instruction, after)
-    instruction = relaxation.instruction
-    if not relaxation.names_its_lines:
-        instruction += f" on line {relaxation.span.start.line}"
-    edits, lead = as_text(estate.files, relaxation.edits), plainest_first(findings)[0]
-    if not rivals and relaxation.tier.accuses:
-        line = _labelled(relaxation, "the likely cause" if relaxation.proviso else "the cause")
+    advice = _advice(proposal, proposal.instruction, after)
+    instruction = proposal.instruction
+    if not proposal.names_its_lines:
+        instruction += f" on line {proposal.span.start.line}"
+    edits, lead = as_text(estate.files, proposal.edits), plainest_first(findings)[0]
+    if not rivals and proposal.tier.accuses:
+        line = _labelled(proposal, "the likely cause" if proposal.proviso else "the cause")
         advice += last_resort(estate, findings, extent)
-        if relaxation.proviso and traits_of(lead.code).symptoms == ("delay",):
+        if proposal.proviso and traits_of(lead.code).symptoms == ("delay",):
             advice += f"; otherwise {lead.help}"
-        decision = _decision(relaxation, findings) if edits else _NO_PATCH
+        decision = _decision(proposal, findings) if edits else _NO_PATCH
         return RootCause(line, advice, edits, instruction, decision, stranded=stranded, extent=extent)
     suspects = []
     for repair in repairs[: 1 + _MAX_RIVALS]:
-        label = f"one repair: {repair.relaxation.instruction}" if repair.after else "this may be the cause too"
-        suspects.append(_labelled(repair.relaxation, label))
-    advice = _advice(relaxation, instruction, after)
-    if relaxation.tier.accuses:
+        label = f"one repair: {repair.proposal.instruction}" if repair.after else "this may be the cause too"
+        suspects.append(_labelled(repair.proposal, label))
+    advice = _advice(proposal, instruction, after)
+    if proposal.tier.accuses:
         decision = "other edits may repair it too"
         advice = f"{advice}; {decision}"
         return RootCause(None, advice, edits, instruction, decision, tuple(suspects), stranded, extent=extent)
@@ -85,7 +85,7 @@ def cause_from(estate: Estate, repairs: Sequence[Repaired], findings: Sequence[F
     if stranded:
         advice += f"; if the mistake is elsewhere, {link_advice(estate, findings, stranded, extent)}"
         suspects += cut_suspects(estate, findings, stranded)
-    elif relaxation.tier is Tier.ADDITION or not lead.help:
+    elif proposal.tier is Tier.ADDITION or not lead.help:
         advice += "; the mistake may also be elsewhere"
     else:
         advice += f"; if the mistake is elsewhere, {lead.help}"
@@ -93,23 +93,23 @@ def cause_from(estate: Estate, repairs: Sequence[Repaired], findings: Sequence[F
     return RootCause(None, advice, edits, instruction, decision, tuple(suspects), stranded, extent=extent)
 
 
-def _advice(relaxation: Relaxation, instruction: str, after: Outcome) -> str:
-    condition = f"if {relaxation.proviso}, " if relaxation.proviso else ""
+def _advice(proposal: Proposal, instruction: str, after: Outcome) -> str:
+    condition = f"if {proposal.proviso}, " if proposal.proviso else ""
     outcome = "every requirement then holds" if after.holds else "that adds no other finding"
     return f"{condition}{instruction}; {outcome}"
 
 
-def _labelled(relaxation: Relaxation, label: str) -> Related:
-    return Related(relaxation.file, relaxation.span, label)
+def _labelled(proposal: Proposal, label: str) -> Related:
+    return Related(proposal.file, proposal.span, label)
 
 
-def _decision(relaxation: Relaxation, findings: Sequence[Finding]) -> str:
+def _decision(proposal: Proposal, findings: Sequence[Finding]) -> str:
     """Return why only the author can make an edit, or nothing if ``fix`` can."""
-    if relaxation.changes_requirement:
+    if proposal.changes_requirement:
         return "`fix` never edits a requirement"
     if any(finding.code == "MOM819" for finding in findings):
         return "only you know which other topics the link must keep forwarding"
-    return f"only you know whether {relaxation.proviso}" if relaxation.proviso else ""
+    return f"only you know whether {proposal.proviso}" if proposal.proviso else ""
 
 
 def stranded_names(estate: Estate, findings: Sequence[Finding]) -> tuple[str, ...]:

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Final
 
 from momlint.base.name_patterns import VARIABLE
 from momlint.checking.advice.edits import Act, as_yaml, in_flow, scalars_in
-from momlint.checking.advice.proposals.form import Rated, Relaxation, Slot, Slots, Tier
+from momlint.checking.advice.proposals.form import Rated, Proposal, Slot, Slots, Tier
 from momlint.checking.advice.proposals.links import ends_of
 from momlint.checking.advice.symptoms import Fault, route_of
 from momlint.model.facts.designed_stores import CLUSTERING
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 _MAX_ENTRIES: Final = 3
 _HAS_GUARD: Final = "the brokers prevent loops in that way"
 
-#: The relaxations edit this many entries, and this many variables of each.
+#: The proposals edit this many entries, and this many variables of each.
 _MAX_PLACED_ENTRIES, _MAX_VARIABLES = 2, 2
 _RANGE: Final = re.compile(r"(\d+)\.\.(\d+)")
 #: A value that ends in a number, or in a letter that is no part of a word.
@@ -54,7 +54,7 @@ _MAX_LINKS: Final = 2_000
 _MAX_TARGETS: Final = 2
 
 
-def broker_edits(symptoms: Symptoms) -> Iterator[Relaxation]:
+def broker_edits(symptoms: Symptoms) -> Iterator[Proposal]:
     """Yield the edits of ``transit`` and ``guard``."""
     estate = symptoms.estate
     if Fault.LOSS in symptoms.faults or Fault.DELAY in symptoms.faults:
@@ -104,7 +104,7 @@ def _entries(symptoms: Symptoms, ratings: dict[int, float]) -> list[Rated]:
     return sorted(entries, key=lambda rated: -rated.rating)[:_MAX_ENTRIES]
 
 
-def _guards(symptoms: Symptoms, routing: WrittenNode) -> Iterator[Relaxation]:
+def _guards(symptoms: Symptoms, routing: WrittenNode) -> Iterator[Proposal]:
     topology = symptoms.estate.topology
     if topology.product is not None and routing.value("guard") is None:
         return  # The product decides.
@@ -128,7 +128,7 @@ def is_about_members(estate: Estate, finding: Finding) -> bool:
     return finding.code == "MOM504" and (finding.file, finding.span.start.line) not in estate.required
 
 
-def placement_edits(estate: Estate, findings: Sequence[Finding]) -> Iterator[Relaxation]:
+def placement_edits(estate: Estate, findings: Sequence[Finding]) -> Iterator[Proposal]:
     """Yield a ``rack`` for the entries with ``for_each`` whose clusters have a finding, and then further members."""
     clusters = {finding.data.get("cluster") for finding in findings if is_about_members(estate, finding)}
     if not clusters:
@@ -148,18 +148,18 @@ def placement_edits(estate: Estate, findings: Sequence[Finding]) -> Iterator[Rel
                 yield members._replace(rating=0.0, edits=(*members.edits, *rack.edits), instruction=instruction)
 
 
-def _racks(estate: Estate, rated: Rated) -> Iterator[Relaxation]:
+def _racks(estate: Estate, rated: Rated) -> Iterator[Proposal]:
     """Let each zone be a rack. The block of a missing ``rack`` is at ``zone``."""
     rules = CLUSTERING.get(estate.topology.product or "")
     node = rated.entry.node
     zone = node.get("zone") if isinstance(node, MappingNode) else None
     if rules is None or "rack" not in rules.keys or zone is None:
         return
-    for relaxation in rated.setting(Tier.ODD, node, "rack", in_flow(zone.value), _HAS_RACKS):
-        yield relaxation if rated.entry.value("rack") is not None else relaxation._replace(span=zone.span)
+    for proposal in rated.setting(Tier.ODD, node, "rack", in_flow(zone.value), _HAS_RACKS):
+        yield proposal if rated.entry.value("rack") is not None else proposal._replace(span=zone.span)
 
 
-def _further_members(rated: Rated) -> Iterator[Relaxation]:
+def _further_members(rated: Rated) -> Iterator[Proposal]:
     """Give one more value to a variable that names no cluster. Those of ``zone`` and ``site`` come first."""
     entry = rated.entry
     for_each = entry.value("for_each")
@@ -199,7 +199,7 @@ def _next(count: str) -> str:
     return str(int(count) + 1).zfill(len(count)) if count.isdecimal() else chr(ord(count) + 1)
 
 
-def selector_edits(symptoms: Symptoms) -> Iterator[Relaxation]:
+def selector_edits(symptoms: Symptoms) -> Iterator[Proposal]:
     """Yield wider selectors for a loss, and narrower ones for the other faults."""
     estate = symptoms.estate
     variants = _Variants(symptoms)
@@ -221,8 +221,8 @@ def selector_edits(symptoms: Symptoms) -> Iterator[Relaxation]:
         for takeover in written_values(estate.loaded, "failures", "takeover"):
             if isinstance(takeover.node, MappingNode):
                 for targets in _targets_in_question(takeover.node, symptoms):
-                    for relaxation in variants.of(Rated(estate.files, takeover, 0.5), targets, are_targets=True):
-                        yield relaxation._replace(changes_requirement=True)
+                    for proposal in variants.of(Rated(estate.files, takeover, 0.5), targets, are_targets=True):
+                        yield proposal._replace(changes_requirement=True)
 
 
 def _targets_in_question(takeover: MappingNode, symptoms: Symptoms) -> list[Node]:
@@ -239,7 +239,7 @@ def _targets_in_question(takeover: MappingNode, symptoms: Symptoms) -> list[Node
     return [targets for key, targets in takeover.pairs() if key.text not in numbers or numbers[key.text] in moved]
 
 
-def _untied(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
+def _untied(rated: Rated, symptoms: Symptoms) -> Iterator[Proposal]:
     """Join all brokers of two ends that share a variable, as ``"{r}-in"`` and ``"{r}-all"`` do, if they are few."""
     ends = [end for end in ends_of(rated.entry) if isinstance(end, ScalarNode)]
     if len(ends) != 2 or rated.entry.rows or len(rated.entry.members) > _MAX_SIBLINGS:
@@ -258,7 +258,7 @@ class _Variants:
         self._widens = not symptoms.faults.isdisjoint((Fault.LOSS, Fault.DELAY))
         self._narrows = Fault.EXCESS in symptoms.faults
 
-    def of(self, rated: Rated, selectors: Node, *, are_targets: bool = False) -> Iterator[Relaxation]:
+    def of(self, rated: Rated, selectors: Node, *, are_targets: bool = False) -> Iterator[Proposal]:
         """Yield the variants of a selector, or of a list of them."""
         if isinstance(selectors, SequenceNode) and rated.rating:
             yield from self._of_list(rated, selectors, are_targets=are_targets)
@@ -345,7 +345,7 @@ class _Variants:
                 return value in values
         return True
 
-    def _of_list(self, rated: Rated, selectors: SequenceNode, *, are_targets: bool) -> Iterator[Relaxation]:
+    def _of_list(self, rated: Rated, selectors: SequenceNode, *, are_targets: bool) -> Iterator[Proposal]:
         listed = list(scalars_in(selectors))
         if self._widens and listed:
             siblings = self._missing_siblings([selector.text for selector in listed])
@@ -375,7 +375,7 @@ def is_empty_standby(finding: Finding) -> bool:
     return finding.reason == "empty-standby"
 
 
-def standby_edits(estate: Estate, findings: Sequence[Finding]) -> Iterator[Relaxation]:
+def standby_edits(estate: Estate, findings: Sequence[Finding]) -> Iterator[Proposal]:
     """Replace the standby of the first such finding with each broker to which the publisher has a link."""
     finding = next(filter(is_empty_standby, findings), None)
     if finding is None or finding.witness is None or finding.witness.source not in estate.graph.numbers:

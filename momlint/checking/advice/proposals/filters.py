@@ -15,7 +15,7 @@ from momlint.base.rule_files import traits_of
 from momlint.base.spelling import WORD
 from momlint.checking.advice.corrections import Clues, NearMiss, NearMisses
 from momlint.checking.advice.edits import Act, as_yaml
-from momlint.checking.advice.proposals.form import Rated, Relaxation, Tier
+from momlint.checking.advice.proposals.form import Rated, Proposal, Tier
 from momlint.checking.advice.symptoms import Fault
 from momlint.findings.root_causes import TextEdit
 from momlint.model.facts.forwarding import takes_key
@@ -52,7 +52,7 @@ _RATING: Final = 5.0
 _MAX_TOPICS, _MAX_FILTERS = 2, 4
 
 
-def spelling_edits(symptoms: Symptoms, findings: Sequence[Finding]) -> Iterator[Relaxation]:
+def spelling_edits(symptoms: Symptoms, findings: Sequence[Finding]) -> Iterator[Proposal]:
     """Yield the spellings that are like an unknown name, or like the topic or the brokers of a bridged message."""
     estate = symptoms.estate
     unknown = [finding for finding in findings if traits_of(finding.code).reports_undeclared_name]
@@ -70,7 +70,7 @@ def spelling_edits(symptoms: Symptoms, findings: Sequence[Finding]) -> Iterator[
             misses = [miss for miss in misses if _is_declaration(miss, unknown[0], estate.near_misses)]
         for miss in misses[:_MAX_SPELLINGS]:
             edits = tuple(TextEdit(miss.file, span, new) for span, _, new in miss.replacements)
-            yield Relaxation(
+            yield Proposal(
                 _tier(miss, symptoms),
                 rating,
                 miss.file,
@@ -100,7 +100,7 @@ def _tier(miss: NearMiss, symptoms: Symptoms) -> Tier:
     return Tier.SLIP if has_finding or (is_rarer and (is_separator or near_misses.count(old) == 1)) else Tier.CONCESSION
 
 
-def syntax_edits(symptoms: Symptoms, findings: Sequence[Finding]) -> Iterator[Relaxation]:
+def syntax_edits(symptoms: Symptoms, findings: Sequence[Finding]) -> Iterator[Proposal]:
     """Yield another syntax for the topology, and then another form for each filter that may have lost a message."""
     estate = symptoms.estate
     if not estate.is_bridged or Fault.LOSS not in symptoms.faults:
@@ -120,7 +120,7 @@ def syntax_edits(symptoms: Symptoms, findings: Sequence[Finding]) -> Iterator[Re
                     yield rated.replacing(Tier.SLIP, node, as_yaml(form))
 
 
-def _other_syntax(symptoms: Symptoms, signs: str) -> Iterator[Relaxation]:
+def _other_syntax(symptoms: Symptoms, signs: str) -> Iterator[Proposal]:
     estate = symptoms.estate
     syntax, system = next(((name, system) for sign, name, system in _TELLING_SIGNS if sign in signs), ("", ""))
     if not syntax or syntax == estate.topology.syntax:
@@ -144,7 +144,7 @@ class _Filter(NamedTuple):
     text: ScalarNode
 
 
-def filter_edits(symptoms: Symptoms) -> Iterator[Relaxation]:
+def filter_edits(symptoms: Symptoms) -> Iterator[Proposal]:
     """Yield wider filters and other prefixes for a loss, and narrower filters for a loop, duplicate or leak."""
     estate = symptoms.estate
     if not estate.is_bridged:
@@ -216,7 +216,7 @@ def _lost_topics(symptoms: Symptoms) -> list[_Wanted]:
     return [*map(_wanted, _lost_entries(symptoms))] or [_Wanted(name, name) for name in _lost_names(symptoms)[:1]]
 
 
-def _names_on_arrival(link: Rated, levels: _Levels, symptoms: Symptoms) -> Iterator[Relaxation]:
+def _names_on_arrival(link: Rated, levels: _Levels, symptoms: Symptoms) -> Iterator[Proposal]:
     """Give a repeated entry the name to which a filter renames its topic, with the variables of that filter."""
     for entry in _lost_entries(symptoms):
         if entry.value("arrives_as") is not None:
@@ -229,11 +229,11 @@ def _names_on_arrival(link: Rated, levels: _Levels, symptoms: Symptoms) -> Itera
                 name = added + topic.removeprefix("".join(_prefix(each, "strip")))
                 rated = link._replace(entry=entry)
                 proviso = "the subscribers read the new name"
-                for relaxation in rated.setting(Tier.ADDITION, entry.node, "arrives_as", as_yaml(name), proviso):
-                    yield relaxation._replace(changes_requirement=True)
+                for proposal in rated.setting(Tier.ADDITION, entry.node, "arrives_as", as_yaml(name), proviso):
+                    yield proposal._replace(changes_requirement=True)
 
 
-def _wider(rated: Rated, lost: Sequence[_Wanted], levels: _Levels, symptoms: Symptoms) -> Iterator[Relaxation]:
+def _wider(rated: Rated, lost: Sequence[_Wanted], levels: _Levels, symptoms: Symptoms) -> Iterator[Proposal]:
     listed, filters = rated.entry.value("topics"), filters_in(rated.entry)
     if not isinstance(listed, SequenceNode) or not filters:
         return
@@ -276,7 +276,7 @@ def _serves_no_requirement(link_filter: ScalarNode, rated: Rated, symptoms: Symp
     return not any(filters.covers(widest, name) for name in names)
 
 
-def _prefixes(rated: Rated, lost: Sequence[_Wanted], levels: _Levels) -> Iterator[Relaxation]:
+def _prefixes(rated: Rated, lost: Sequence[_Wanted], levels: _Levels) -> Iterator[Proposal]:
     """Yield the prefix that turns a lost topic into its name on arrival, or that another filter of the link has.
 
     A requirement states that name, so a filter that gives the topic another one contradicts it.
@@ -285,8 +285,8 @@ def _prefixes(rated: Rated, lost: Sequence[_Wanted], levels: _Levels) -> Iterato
     for topic, arrival in lost:
         if not filters and topic != arrival and arrival.endswith(topic):
             renaming = f"[{{filter: {as_yaml(topic)}, add: {as_yaml(arrival.removesuffix(topic))}}}]"
-            for relaxation in rated.setting(Tier.ODD, rated.entry.node, "topics", renaming):
-                yield relaxation._replace(new_key="add")
+            for proposal in rated.setting(Tier.ODD, rated.entry.node, "topics", renaming):
+                yield proposal._replace(new_key="add")
         for each in filters:
             if not levels.shared(each.text.text, topic) and each.text.text != levels.rest:
                 continue
@@ -305,7 +305,7 @@ def _prefix(link_filter: _Filter, key: str) -> list[str]:
     return [entry.value.text] if entry is not None and isinstance(entry.value, ScalarNode) else []
 
 
-def _with_prefix(rated: Rated, link_filter: _Filter, key: str, prefix: str) -> Iterator[Relaxation]:
+def _with_prefix(rated: Rated, link_filter: _Filter, key: str, prefix: str) -> Iterator[Proposal]:
     if not isinstance(link_filter.item, MappingNode):
         mapping = f"{{filter: {as_yaml(link_filter.text.text)}, {key}: {as_yaml(prefix)}}}"
         yield rated.replacing(Tier.ODD, link_filter.item, mapping)._replace(new_key=key)
@@ -345,7 +345,7 @@ def _is_only_forbidden(topic: Topic, brokers: set[int]) -> bool:
     return is_local and any(broker in topic.never for broker in brokers)
 
 
-def _narrower(rated: Rated, levels: _Levels, symptoms: Symptoms) -> Iterator[Relaxation]:
+def _narrower(rated: Rated, levels: _Levels, symptoms: Symptoms) -> Iterator[Proposal]:
     filters, carried = filters_in(rated.entry), _carried_topics(symptoms, rated.entry)
     # An entry that passes every topic is unlike its siblings if each of them has narrower filters.
     others = [filters_in(other) for other in symptoms.estate.links if other is not rated.entry]
@@ -372,7 +372,7 @@ def _narrower(rated: Rated, levels: _Levels, symptoms: Symptoms) -> Iterator[Rel
                     yield rated.raised(1).replacing(tier, each.text, as_yaml(narrower))
 
 
-def _fewer(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
+def _fewer(rated: Rated, symptoms: Symptoms) -> Iterator[Proposal]:
     """Remove a filter for the topic of a loop or a duplicate that has no repair of its own, as after a failover."""
     filters = filters_in(rated.entry)
     if len(filters) < 2:

@@ -1,4 +1,4 @@
-"""Defines a relaxation, and builds the common kinds.
+"""Defines a proposal, and builds the common kinds.
 
 Splits a selector into the parts in which the names of sibling brokers differ.
 
@@ -58,10 +58,10 @@ class Tier(enum.IntEnum):
         return Tier.ODD if is_odd else self
 
 
-class Relaxation(NamedTuple):
+class Proposal(NamedTuple):
     """Some `edits` to the entry or cell at `span`, with the `instruction` for them.
 
-    `rating` orders the relaxations of one tier. `proviso` is a clause that must be true of the real system, which only
+    `rating` orders the proposals of one tier. `proviso` is a clause that must be true of the real system, which only
     the author knows. `changes_requirement` is True if the edit is in a section that states what must hold.
     """
 
@@ -82,7 +82,7 @@ class Relaxation(NamedTuple):
 
     @property
     def line(self) -> tuple[str, int]:
-        """Return the file and line that the relaxation blames."""
+        """Return the file and line that the proposal blames."""
         return self.file, self.span.start.line
 
     @property
@@ -92,7 +92,7 @@ class Relaxation(NamedTuple):
 
 
 class Rated(NamedTuple):
-    """Builds the relaxations of a written `entry`, which all have its `rating`."""
+    """Builds the proposals of a written `entry`, which all have its `rating`."""
 
     files: Files
     entry: WrittenNode
@@ -111,20 +111,20 @@ class Rated(NamedTuple):
         start = self.entry.path
         return next(path for path in self.files.paths_of(node) if path[: len(start)] == start)
 
-    def editing(self, tier: Tier, span: Span, edits: Edits, instruction: str, proviso: str = "") -> Relaxation:
+    def editing(self, tier: Tier, span: Span, edits: Edits, instruction: str, proviso: str = "") -> Proposal:
         """Make some edits, and blame the text at a span."""
-        return Relaxation(tier, self.rating, self.entry.file, span, edits, instruction, proviso)
+        return Proposal(tier, self.rating, self.entry.file, span, edits, instruction, proviso)
 
-    def replacing(self, tier: Tier, node: Node, new: str, proviso: str = "") -> Relaxation:
+    def replacing(self, tier: Tier, node: Node, new: str, proviso: str = "") -> Proposal:
         """Replace a value."""
         instruction = f"change `{in_flow(node)}` to `{new}`"
         return self.editing(tier, node.span, (self.edit(Act.PUT, node, new),), instruction, proviso)
 
-    def appending(self, tier: Tier, span: Span, node: SequenceNode, item: str, instruction: str) -> Relaxation:
+    def appending(self, tier: Tier, span: Span, node: SequenceNode, item: str, instruction: str) -> Proposal:
         """Append an item to a list."""
         return self.editing(tier, span, (self.edit(Act.APPEND, node, item),), instruction)
 
-    def setting(self, tier: Tier, node: Node, key: str, value: str, proviso: str = "") -> Iterator[Relaxation]:
+    def setting(self, tier: Tier, node: Node, key: str, value: str, proviso: str = "") -> Iterator[Proposal]:
         """Give a key of a mapping a value, unless it has that one."""
         present = node.get(key) if isinstance(node, MappingNode) else None
         edits = (self.edit(Act.PUT, node, value, key),)
@@ -134,7 +134,7 @@ class Rated(NamedTuple):
         elif (written := in_flow(present.value)).strip('"') != value.strip('"'):
             yield self.editing(tier, present.span, edits, f"change `{key}` from `{written}` to `{value}`", proviso)
 
-    def removing(self, tier: Tier, node: Node, key: str, proviso: str = "") -> Iterator[Relaxation]:
+    def removing(self, tier: Tier, node: Node, key: str, proviso: str = "") -> Iterator[Proposal]:
         """Remove a key from a mapping that has it, and has others."""
         if isinstance(node, MappingNode) and len(node.entries) > 1 and (present := node.get(key)) is not None:
             yield self.editing(tier, present.span, (self.edit(Act.REMOVE, node, key=key),), f"remove `{key}`", proviso)

@@ -24,7 +24,7 @@ from momlint.base.name_patterns import VARIABLE, NamePattern, substitute
 from momlint.base.phrasing import fields_of, listed
 from momlint.checking.advice.corrections import NearMiss, Replacement
 from momlint.checking.advice.edits import Act, DataEdit, Edits, as_yaml, in_flow, scalars_in
-from momlint.checking.advice.proposals.form import Rated, Relaxation, Slots, Tier
+from momlint.checking.advice.proposals.form import Rated, Proposal, Slots, Tier
 from momlint.checking.advice.symptoms import Fault
 from momlint.findings import Place, Span
 from momlint.findings.root_causes import TextEdit
@@ -72,7 +72,7 @@ _FAR_ABOVE, _NEAR = 3, 2
 _IS_WRONG: Final = "the number is a mistake"
 
 
-def cell_edits(symptoms: Symptoms) -> Iterator[Relaxation]:
+def cell_edits(symptoms: Symptoms) -> Iterator[Proposal]:
     """Yield other values of the column for an empty cell, or for one that may name the wrong broker."""
     estate = symptoms.estate
     weights = {estate.names[broker]: symptoms.weight(broker) for broker in symptoms.focus[:_MAX_BROKERS]}
@@ -92,7 +92,7 @@ def cell_edits(symptoms: Symptoms) -> Iterator[Relaxation]:
                     yield from _other_values(symptoms, table, number, columns[variable], weights[name])
 
 
-def missed_cells(symptoms: Symptoms, findings: Sequence[Finding]) -> Iterator[Relaxation]:
+def missed_cells(symptoms: Symptoms, findings: Sequence[Finding]) -> Iterator[Proposal]:
     """Yield the spelling that a selector wants, for each cell that is the only one of its finding (MOM113)."""
     if len(findings) == 1:
         return  # It is at its cell already, and nothing shows whether the cell or the selector is wrong.
@@ -102,10 +102,10 @@ def missed_cells(symptoms: Symptoms, findings: Sequence[Finding]) -> Iterator[Re
         if meant is not None and symptoms.estate.files.text_at(finding.file, finding.span) == fields["cell"]:
             edits = (TextEdit(finding.file, finding.span, meant),)
             instruction = f"change `{fields['cell']}` to `{meant}`"
-            yield Relaxation(Tier.TYPO, _MISSED_RATING, finding.file, finding.span, edits, instruction)
+            yield Proposal(Tier.TYPO, _MISSED_RATING, finding.file, finding.span, edits, instruction)
 
 
-def _other_values(symptoms: Symptoms, table: Table, row: int, column: int, weight: float) -> Iterator[Relaxation]:
+def _other_values(symptoms: Symptoms, table: Table, row: int, column: int, weight: float) -> Iterator[Proposal]:
     cells = table.rows[row]
     span = table.span(row, column)
     is_own_cell = symptoms.estate.files.text_at(table.file, span).strip("\"' ") == cells[column]
@@ -118,10 +118,10 @@ def _other_values(symptoms: Symptoms, table: Table, row: int, column: int, weigh
     for value in list(values)[:_MAX_VALUES]:
         instruction = f"give this row another `{table.headings[column]}`, such as `{value}`"
         edits = (TextEdit(table.file, span, value),)
-        yield Relaxation(tier, 2 + weight, table.file, span, edits, instruction, "that link exists")
+        yield Proposal(tier, 2 + weight, table.file, span, edits, instruction, "that link exists")
 
 
-def further_links(symptoms: Symptoms) -> Iterator[Relaxation]:
+def further_links(symptoms: Symptoms) -> Iterator[Proposal]:
     """Link a cut-off broker to as many others as the cut is too small."""
     estate, sample, failure = symptoms.estate, symptoms.samples[0], symptoms.failures[0]
     tolerate = estate.topology.tolerate
@@ -174,7 +174,7 @@ def ends_of(entry: WrittenNode) -> list[Node]:
     return known if len(known) == 2 else []
 
 
-def link_edits(symptoms: Symptoms) -> Iterator[Relaxation]:
+def link_edits(symptoms: Symptoms) -> Iterator[Proposal]:
     """Yield the edits of each near entry of ``links``."""
     estate, faults = symptoms.estate, symptoms.faults
     for rating, entry in symptoms.near_links:
@@ -214,7 +214,7 @@ def _written(entry: WrittenNode, key: str) -> str | None:
     return None if value is None else in_flow(value)
 
 
-def _directions(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
+def _directions(rated: Rated, symptoms: Symptoms) -> Iterator[Proposal]:
     node = rated.entry.node
     tail, head = ends_of(rated.entry)
     first, second = in_flow(tail), in_flow(head)
@@ -257,7 +257,7 @@ def _is_lone_one_way(entry: WrittenNode, symptoms: Symptoms) -> bool:
     return any(symptoms.nearness(number) >= 1 for number in entry.members)
 
 
-def _other_kinds(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
+def _other_kinds(rated: Rated, symptoms: Symptoms) -> Iterator[Proposal]:
     """Give a Kafka link the other way to name topics. Make a leaf connection a gateway, and a shovel a federation."""
     node, written = rated.entry.node, _written(rated.entry, "kind")
 
@@ -276,7 +276,7 @@ def _other_kinds(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
         yield from rated.setting(tier("identity"), node, "kind", "identity", proviso)
 
 
-def _route_between_hubs(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
+def _route_between_hubs(rated: Rated, symptoms: Symptoms) -> Iterator[Proposal]:
     """Put the hubs of a NATS leaf node into one cluster, so that its leaf links are one connection."""
     entry = rated.entry
     if _written(entry, "kind") != "leaf":
@@ -308,7 +308,7 @@ def _route_between_hubs(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation
     yield rated.editing(tier, entry.node.span, (edit,), instruction, "the hubs are one cluster")
 
 
-def _leaking_link(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
+def _leaking_link(rated: Rated, symptoms: Symptoms) -> Iterator[Proposal]:
     """Remove a link that lets a forbidden topic in, if the finding blames it and not the last link of its path."""
     entry = rated.entry
     span = entry.node.span
@@ -328,7 +328,7 @@ def _swapped_names(file: str, tail: Node, head: Node) -> NearMiss | None:
     return NearMiss("direction", file, tuple(replacements))
 
 
-def _hop_limits(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
+def _hop_limits(rated: Rated, symptoms: Symptoms) -> Iterator[Proposal]:
     for key in ("max_hops", "demand_hops"):
         limit = rated.entry.value(key)
         if isinstance(limit, ScalarNode) and limit.text.isdecimal():
@@ -338,7 +338,7 @@ def _hop_limits(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
                 yield from rated.setting(Tier.CONCESSION, rated.entry.node, key, str(other))
 
 
-def _default_hop_limit(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
+def _default_hop_limit(rated: Rated, symptoms: Symptoms) -> Iterator[Proposal]:
     """Give `max_hops` to a federation link that has none, if a lost message stops at it."""
     entry = rated.entry
     if _written(entry, "kind") != "federation" or entry.value("max_hops") is not None:
@@ -360,7 +360,7 @@ def _dialled_ends(entry: WrittenNode, symptoms: Symptoms) -> list[Node]:
     return [head] if dialler == "tail" else [tail]
 
 
-def _standbys(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
+def _standbys(rated: Rated, symptoms: Symptoms) -> Iterator[Proposal]:
     """Let an end that has failed move to the brokers whose names differ from it in one part."""
     if rated.entry.value("alternatives") is not None:
         return
@@ -376,7 +376,7 @@ def _standbys(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
                 yield from rated.raised(2).setting(Tier.ADDITION, rated.entry.node, "alternatives", standbys)
 
 
-def _as_standbys(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
+def _as_standbys(rated: Rated, symptoms: Symptoms) -> Iterator[Proposal]:
     """Link only the first broker of a list, and let the link move to the others if that one fails."""
     node, ends = rated.entry.node, ends_of(rated.entry)
     for end in _dialled_ends(rated.entry, symptoms):
@@ -396,7 +396,7 @@ def _as_standbys(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
         yield rated.editing(Tier.CONCESSION, end.span, edits, instruction, "one connection at a time is enough")
 
 
-def _keys_of_similar_entries(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
+def _keys_of_similar_entries(rated: Rated, symptoms: Symptoms) -> Iterator[Proposal]:
     """Take a value from the entries that share the most ends with this one, and then from the closest."""
     own_ends = _end_texts(rated.entry)
 
@@ -423,7 +423,7 @@ def _end_texts(entry: WrittenNode) -> set[str]:
     return {scalar.text for end in ends_of(entry) for scalar in scalars_in(end)}
 
 
-def deduplication_edits(symptoms: Symptoms) -> Iterator[Relaxation]:
+def deduplication_edits(symptoms: Symptoms) -> Iterator[Proposal]:
     """Add the key to the entries on the failing paths, and then to all the entries of the mesh."""
     estate, links = symptoms.estate, symptoms.estate.topology.links
     if Fault.EXCESS not in symptoms.faults or not any(link.deduplicated for link in links):
@@ -459,9 +459,9 @@ def _links_in_mesh(links: Sequence[Link]) -> set[int]:
     return {number for number, link in enumerate(links) if link.tail in neighbours and link.head in neighbours}
 
 
-def _with_key(estate: Estate, entries: Sequence[WrittenNode], tier: Tier, rating: float) -> Relaxation:
-    """Return one relaxation that gives several entries the key."""
-    parts: list[Relaxation] = []
+def _with_key(estate: Estate, entries: Sequence[WrittenNode], tier: Tier, rating: float) -> Proposal:
+    """Return one proposal that gives several entries the key."""
+    parts: list[Proposal] = []
     for entry in entries:
         rated = Rated(estate.files, entry, rating)
         parts += rated.setting(tier, entry.node, "deduplicated", "true", DEDUPLICATES)
@@ -474,7 +474,7 @@ def _with_key(estate: Estate, entries: Sequence[WrittenNode], tier: Tier, rating
     return first._replace(edits=edits, instruction=instruction, names_its_lines=True)
 
 
-def number_edits(symptoms: Symptoms) -> Iterator[Relaxation]:
+def number_edits(symptoms: Symptoms) -> Iterator[Proposal]:
     """Yield the largest numbers with one or two digits less."""
     if Fault.DELAY not in symptoms.faults:
         return
@@ -496,7 +496,7 @@ def number_edits(symptoms: Symptoms) -> Iterator[Relaxation]:
         yield from _smaller(estate, costs, {link.cost for link in links})
 
 
-def _smaller(estate: Estate, values: list[tuple[float, Place, str]], usual: Set[float]) -> Iterator[Relaxation]:
+def _smaller(estate: Estate, values: list[tuple[float, Place, str]], usual: Set[float]) -> Iterator[Proposal]:
     """Yield the edits of the values with the largest shares. Each value is a share, an entry and its key."""
     values.sort(key=lambda value: -value[0])
     seen = set()
@@ -515,7 +515,7 @@ def _smaller(estate: Estate, values: list[tuple[float, Place, str]], usual: Set[
                 edit = DataEdit(file, Act.PUT, written_path(estate.loaded, place), smaller)
             tier = Tier.CONCESSION.unless_odd(_is_outlier(number, divisor, usual - {number}))
             rating = 2.5 * share / values[0][0] - divisor / 1000
-            yield Relaxation(tier, rating, file, span, (edit,), f"change `{written}` to `{smaller}`", _IS_WRONG)
+            yield Proposal(tier, rating, file, span, (edit,), f"change `{written}` to `{smaller}`", _IS_WRONG)
         if len(seen) == _MAX_NUMBERS:
             return
 
