@@ -196,9 +196,10 @@ def child(engine: str, file: str) -> None:
         return
     chosen: Engine
     if engine == "nusmv":
+        from momlint.prove.routed.next_hops.routing import walk
         from momlint.solvers.routed.smv import SmvEngine
 
-        chosen = SmvEngine()
+        chosen = SmvEngine(walk)
     elif engine == "smt":
         from momlint.solvers.routed import SmtEngine
 

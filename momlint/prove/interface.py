@@ -60,6 +60,7 @@ class Request:
     - `nusmv`: the NuSMV executable, or None to search for it.
     - `solver`: the solver of the SMT engine.
     - `sections`: extra report sections.
+    - `coverage`: builds the section of ``--coverage`` for a routed topology, if it is requested.
     - `certificate_folder`: the folder of the certificate, or None if none is requested.
     - `spread`: see `FleetServices`.
     - `policies`: the custom rules.
@@ -94,6 +95,7 @@ class Request:
     has_input_error: bool = False
     fails_run: Callable[[Draft], bool] = _may_be_hidden
     accepted_loops: Acceptance | None = None
+    coverage: Callable[[LoadedTopology], ReportSection] | None = None
 
     def for_workers(self) -> Request:
         """Return a copy without the objects of the running check, which cannot travel."""

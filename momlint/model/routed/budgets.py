@@ -449,6 +449,16 @@ class LengthWitness:
 class LengthChecker(Protocol):
     """A solver that checks a witness."""
 
-    def check_lengths(self, witness: LengthWitness) -> None:
-        """Check the rows of a witness, and replace them with the outcome."""
+    def check_lengths(self, witness: LengthWitness) -> LengthWitness:
+        """Check the rows and the claims of a witness. Return a witness with the outcome instead."""
+        ...
+
+
+class WitnessedBudgets(Protocol):
+    """The budgets of a `model`, with a search that can witness the lengths of their paths."""
+
+    model: BudgetModel
+
+    def witness(self, solver: LengthChecker) -> LengthWitness:
+        """Return the witness of all budgets."""
         ...

@@ -13,6 +13,7 @@ import enum
 import re
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from dataclasses import dataclass, field
 from functools import cached_property
 from heapq import heappop, heappush
 from math import inf, isclose
@@ -85,6 +86,38 @@ class Competition(NamedTuple):
     certainty: Certainty
     settings: list[Setting]
     is_unset: bool
+
+
+@dataclass(slots=True)
+class CompetitionCause:
+    """The rules or the defaults with one distribution, and their topics. The first of the `settings` is the surest."""
+
+    certainty: Certainty
+    is_unset: bool
+    settings: dict[Setting, None] = field(default_factory=dict)
+    topics: dict[str, Topic] = field(default_factory=dict)
+
+
+def competition_causes(topology: Topology) -> list[CompetitionCause]:
+    """Return the settings that let subscribers compete, the surest first.
+
+    Raise `InputTooLarge` if a filter and the rules have too many wildcards to compare.
+    """
+    routers = Routers(topology)
+    found = []
+    for topic, subscribers, has_several in audiences(topology):
+        competition = routers.competition(topic.filter, topic.publishers, subscribers)
+        if competition is not None:
+            certainty = competition.certainty if has_several else max(competition.certainty, Certainty.OTHER_ENTRIES)
+            found.append((topic, competition._replace(certainty=certainty)))
+    causes: dict[object, CompetitionCause] = {}
+    for topic, competition in sorted(found, key=lambda pair: pair[1].certainty):
+        for setting in competition.settings:
+            key = setting.rule.name, setting.rule.copies, setting.is_default
+            cause = causes.setdefault(key, CompetitionCause(competition.certainty, competition.is_unset))
+            cause.settings[setting] = None
+            cause.topics[topic.name] = topic
+    return list(causes.values())
 
 
 def audiences(topology: Topology) -> Iterator[Audience]:

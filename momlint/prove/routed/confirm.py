@@ -305,16 +305,30 @@ class QueryRunner:
 
         Also return why it has given up on a destination. They share one time limit, and each gets half of what is left.
         """
+        from momlint.prove.routed.ties import LossReplay
+        from momlint.solvers.routed.delivery import Replays
+        from momlint.solvers.sessions import GaveUp
+
         failures: list[Failure] = []
+
+        def search(engine: SmtEngine, dest: int) -> QueryProved | QueryUndecided:
+            replay = partial(LossReplay, model, dest, only_loops=only_loops)
+            replays = Replays(replay(has_own_ties=True), replay(has_own_ties=False))
+            try:
+                # The failures that the solver has found before a limit stops it remain in the list.
+                failures.extend(engine.losing_failures(model, dest, senders[dest], replays, only_loops=only_loops))
+            except GaveUp as reason:
+                return QueryUndecided(str(reason))
+            return QueryProved()
+
         reasons: dict[int, str] = {}
         deadline = cpu_seconds() + self._seconds
         name = self._smt(self._seconds).name
         for number, dest in enumerate(senders):
             announce_step("searching the failures of the routes to broker", number, len(senders))
             seconds = max(deadline - cpu_seconds(), 0) / (2 if number + 1 < len(senders) else 1)
-            search = partial(self._smt(seconds).losing_failures, model, dest, senders[dest], failures)
             try:
-                answer = in_time(name, seconds, partial(search, only_loops=only_loops), self._seconds)
+                answer = in_time(name, seconds, partial(search, self._smt(seconds), dest), self._seconds)
             except ReplayError as error:
                 self.disagreements.append(Disagreement(subject, str(error)))
                 break
@@ -525,9 +539,10 @@ class QueryRunner:
         return GraphEngine()
 
     def _smv(self) -> SmvEngine:
+        from momlint.prove.routed.next_hops.routing import walk
         from momlint.solvers.routed.smv import SmvEngine
 
-        return SmvEngine(self.nusmv, self._seconds)
+        return SmvEngine(walk, self.nusmv, self._seconds)
 
     def _witnesses(self) -> Witnesses:
         from momlint.prove.routed.graph.engine import GraphWitnesses

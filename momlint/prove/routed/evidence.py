@@ -24,7 +24,7 @@ from numpy.typing import NDArray
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
 from momlint.base.progress import announce_step
-from momlint.findings import Affected, RelatedDraft, Witness
+from momlint.findings import Affected, Witness
 from momlint.findings.routes import PackedRoutes
 from momlint.model.routed.arcs import Elements, failed_arcs, first_colours, unconnected, with_failures
 from momlint.model.routed.arrays import among, distinct, segment_starts, without
@@ -463,39 +463,6 @@ class EngineResults(SourceMap):
             overlay, colour = self._without_failures, 0
         if dest in reached_from(overlay, colour, source):
             raise ReplayError(phrase("disconnection-not-replayed", source=self.name(source), dest=self.name(dest)))
-
-    def steps(self, found: MessagePath) -> list[RelatedDraft]:
-        """Return a source location for each step of a path: the configured route, or else the broker."""
-        names, steps = self.names(found.brokers), []
-        for at, broker in enumerate(found.brokers):
-            row = found.rows[at] if at < len(found.rows) else NO_ROW
-            place = self.row_place(row) if self.has_row(row) else self.broker_place(broker)
-            sent = (
-                f"`{names[at]}` sends the message to `{names[at + 1]}`"
-                if at + 1 < len(names)
-                else f"the message is at `{names[at]}`"
-            )
-            steps.append(RelatedDraft(place, sent))
-        return steps
-
-    def colour_defined(self, witness: Witness) -> list[RelatedDraft]:
-        """Return where a counterexample's colour is declared, provided that something fails in that colour.
-
-        For a tolerated failure without a colour, return where its links and brokers are declared.
-        """
-        if witness.colour is None:
-            return self._critical(witness.cut)
-        for index, colour in enumerate(self.topology.colours):
-            if colour.name == witness.colour and not self.without_failure[index]:
-                return [RelatedDraft(colour.place, f"scenario {colour.name} is defined here")]
-        return []
-
-    def _critical(self, failed: Sequence[str]) -> list[RelatedDraft]:
-        if not failed:
-            return []
-        links = [(f"link `{link.id}`", link.place) for link in self.topology.links if link.id in failed]
-        brokers = [(f"broker `{broker.id}`", broker.place) for broker in self.topology.brokers if broker.id in failed]
-        return [RelatedDraft(place, f"{name} is declared here", is_critical=True) for name, place in (*links, *brokers)]
 
 
 class NormalRoutes(NamedTuple):

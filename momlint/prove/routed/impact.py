@@ -23,7 +23,7 @@ import numpy as np
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import joined, phrase
 from momlint.base.search import reachable
-from momlint.findings import Affected, Place, RelatedDraft, Witness
+from momlint.findings import Affected, Place, Witness
 from momlint.findings.verdict import ExemptionReason, ExemptRoute
 from momlint.model.failures import FailureCounter, Profile
 from momlint.model.routed.arcs import Elements, connected_pairs, cut_alone, cut_pairs
@@ -360,15 +360,6 @@ class FailureImpact:
                 return self.context.broker_place(index)
             case "group":
                 return topology.groups[index].place.key
-
-    def declared(self, elements: Iterable[int]) -> list[RelatedDraft]:
-        """Return a related location for the declaration of each link, broker or group."""
-        return [
-            RelatedDraft(
-                self.place(element), f"{self.noun(element)} `{self.name(element)}` is declared here", is_critical=True
-            )
-            for element in elements
-        ]
 
     # -- pairs --------------------------------------------------------------------------------------------------
 

@@ -1,11 +1,14 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
+from momlint.base.errors import ReplayError
+from momlint.base.phrasing import phrase
+from momlint.model.failures import Failure
 from momlint.model.routed.budgets import BudgetModel, Server
 from momlint.prove.routed.budgets.longest import PathSearch, Towards, failed_in, first_colour
 from momlint.prove.routed.next_hops.routing import walk
@@ -13,6 +16,7 @@ from momlint.prove.routed.next_hops.routing import walk
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
+    from momlint.model.routed.budgets import Route
     from momlint.model.routed.form import Overlay
 
 
@@ -119,3 +123,57 @@ class TieSearch:
                     home = publisher.home, subscriber.home
                     yield LosingTie(colour, home, towards.dest, lost, tuple(own.brokers), detours)
                     break
+
+
+class LossReplay:
+    """Follows the messages for `dest` without the solver, to replay and shrink the failures that it selects.
+
+    With `has_own_ties`, a message takes momlint's own next hops. Otherwise it may take any equally short path.
+    """
+
+    def __init__(self, model: BudgetModel, dest: int, *, only_loops: bool, has_own_ties: bool) -> None:
+        self._model = model
+        self._towards = Towards(model, dest)
+        self._only_loops = only_loops
+        self._has_own_ties = has_own_ties
+
+    def smallest(self, route: Route, parts: Sequence[Failure]) -> Failure:
+        """Return the failure of those `parts` that the loss of a route needs. Raises `ReplayError` if it arrives."""
+        needed = list(parts)
+        if not self.lost([route], _together(needed)):
+            source, dest = (self._model.topology.brokers[home].id for home in route)
+            raise ReplayError(phrase("loss-not-replayed", source=source, dest=dest, colour=""))
+        for part in reversed(parts):
+            others = [other for other in needed if other is not part]
+            if self.lost([route], _together(others)):
+                needed = others
+        return _together(needed)
+
+    def lost(self, routes: Iterable[Route], failure: Failure) -> set[Route]:
+        """Return those of some routes that a failure loses on their way to the destination."""
+        lost = set()
+        for route in routes:
+            ends = self._model.served(route, failure)
+            if ends is not None and ends[1] == self._towards.dest and self._loses(ends[0], failure):
+                lost.add(route)
+        return lost
+
+    def _loses(self, source: int, failure: Failure) -> bool:
+        towards = self._towards
+        if source == towards.dest:
+            return False
+        if not (self._only_loops or towards.shortest_choices(source, failure).steps[source]):
+            return False  # The search for cuts decides a route without a path.
+        choices = towards.choices(source, failure, has_failure=any(failure))
+        if not self._has_own_ties:
+            return choices.lost_path(only_loops=self._only_loops) is not None
+        brokers = [source, *(arc.head for arc in choices.own_path())]
+        if self._only_loops:
+            return brokers[-1] in brokers[:-1]
+        return brokers[-1] != towards.dest
+
+
+def _together(failures: Sequence[Failure]) -> Failure:
+    links = [link for failure in failures for link in failure.links]
+    brokers = [broker for failure in failures for broker in failure.brokers]
+    return Failure.of(links, brokers)

@@ -26,7 +26,7 @@ from numpy.typing import NDArray
 from momlint.base.decimals import decimal_of, written
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
-from momlint.findings import Affected, RelatedDraft
+from momlint.findings import Affected
 from momlint.findings.routes import RouteSet
 from momlint.model.routed.arrays import without
 from momlint.model.routed.budgets import LengthChecker, LengthWitness
@@ -38,7 +38,7 @@ from momlint.prove.routed.budgets.longest import LongPath, Towards
 from momlint.prove.routed.budgets.paths import FoundPaths
 from momlint.prove.routed.cases import NO_FAILURE, Rank
 from momlint.prove.routed.evidence import EngineResults
-from momlint.prove.routed.graph.latency import Timings, served_ends, timings
+from momlint.prove.routed.graph.latency import Timings, timings
 from momlint.prove.routed.next_hops.build import failure_masks
 from momlint.prove.routed.next_hops.routing import live_arc, walk
 
@@ -463,14 +463,3 @@ def replayed(
             f"when it is replayed, and {written(expected)} ms were expected"
         )
     return path, split
-
-
-def failover_entries(context: EngineResults, colour: int, home: tuple[int, int]) -> list[RelatedDraft]:
-    """Return the location of each ``takeover`` entry that moves an end of the pair `home` in `colour`."""
-    return [
-        RelatedDraft(
-            context.topology.takeover_places[failed],
-            f"`{context.name(target)}` serves the {noun} of `{context.name(failed)}` after failover",
-        )
-        for failed, target, noun in served_ends(context.topology, context.overlay, colour, *home).moves
-    ]

@@ -27,7 +27,7 @@ from momlint.model.routed.questions import RoutingQuery
 from momlint.model.routed.tables import NEVER, MessagePath
 from momlint.prove.routed.graph.latency import failed_ends, served_ends
 from momlint.prove.routed.next_hops.routing import measure, walk
-from momlint.prove.routed.timing import LateTopic, Split, failover_entries, fastest_path, latency_of, replayed
+from momlint.prove.routed.timing import LateTopic, Split, fastest_path, latency_of, replayed
 from momlint.rules.routed import subjects
 from momlint.rules.routed.context import CheckContext
 
@@ -211,7 +211,7 @@ def _hop_draft(context: CheckContext, index: int, worst: _LongPath, affected: Af
         context.names(path.brokers),
         cut=context.failed_names(worst.colour),
     )
-    related = failover_entries(context, worst.colour, worst.home)
+    related = _failover_entries(context, worst.colour, worst.home)
     return Draft(
         "MOM602",
         topic.hops_place,
@@ -310,7 +310,7 @@ def _latency_draft(context: CheckContext, late: LateTopic, *, is_normal_budget: 
         witness=witness,
         steps=context.steps(walk),
         affected=late.affected,
-        related=[*failover_entries(context, colour, late.home), *context.colour_defined(witness)],
+        related=[*_failover_entries(context, colour, late.home), *context.colour_defined(witness)],
         about=[frozenset([subjects.budget(late.topic, "latency")])],
     )
 
@@ -390,6 +390,17 @@ def _tie_draft(
         data={"topic": topic.name, "measure": budget.measure},
         witness=witness,
         affected=Affected((topic.name,), 1),
-        related=[*related, *failover_entries(context, colour, longest.home), *context.colour_defined(witness)],
+        related=[*related, *_failover_entries(context, colour, longest.home), *context.colour_defined(witness)],
         about=[frozenset([subjects.budget(budget.topic, budget.measure)])],
     )
+
+
+def _failover_entries(context: CheckContext, colour: int, home: tuple[int, int]) -> list[RelatedDraft]:
+    """Return the location of each ``takeover`` entry that moves an end of the pair `home` in `colour`."""
+    return [
+        RelatedDraft(
+            context.topology.takeover_places[failed],
+            f"`{context.name(target)}` serves the {noun} of `{context.name(failed)}` after failover",
+        )
+        for failed, target, noun in served_ends(context.topology, context.overlay, colour, *home).moves
+    ]

@@ -3,47 +3,27 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, field
 from typing import Final
 
 from momlint.base.phrasing import listed, phrase
 from momlint.findings import Affected, Draft, Place, RelatedDraft
-from momlint.model.topology.resolved import Topic, Topology
-from momlint.prove.routed.competition import Certainty, Routers, Setting, audiences
+from momlint.model.topology.resolved import Topology
+from momlint.prove.routed.competition import (
+    Certainty,
+    CompetitionCause,
+    Setting,
+    competition_causes,
+)
 
 _MAX_RELATED: Final = 4
 
 
-@dataclass(slots=True)
-class _Cause:
-    """The rules or the defaults with one distribution, and their topics. The first of the `settings` is the surest."""
-
-    certainty: Certainty
-    is_unset: bool
-    settings: dict[Setting, None] = field(default_factory=dict)
-    topics: dict[str, Topic] = field(default_factory=dict)
-
-
 def competition_drafts(topology: Topology) -> Iterator[Draft]:
-    """Yield the findings. Raise `InputTooLarge` if a filter and the rules have too many wildcards to compare."""
-    routers = Routers(topology)
-    found = []
-    for topic, subscribers, has_several in audiences(topology):
-        competition = routers.competition(topic.filter, topic.publishers, subscribers)
-        if competition is not None:
-            certainty = competition.certainty if has_several else max(competition.certainty, Certainty.OTHER_ENTRIES)
-            found.append((topic, competition._replace(certainty=certainty)))
-    causes: dict[object, _Cause] = {}
-    for topic, competition in sorted(found, key=lambda pair: pair[1].certainty):
-        for setting in competition.settings:
-            key = setting.rule.name, setting.rule.copies, setting.is_default
-            cause = causes.setdefault(key, _Cause(competition.certainty, competition.is_unset))
-            cause.settings[setting] = None
-            cause.topics[topic.name] = topic
-    yield from (_draft(topology, cause) for cause in causes.values())
+    """Yield one finding for each cause. Raise `InputTooLarge` as `competition_causes` does."""
+    return (_draft(topology, cause) for cause in competition_causes(topology))
 
 
-def _draft(topology: Topology, cause: _Cause) -> Draft:
+def _draft(topology: Topology, cause: CompetitionCause) -> Draft:
     first = next(iter(cause.settings))
     routers = [topology.brokers[router].id for router in sorted({setting.router for setting in cause.settings})]
     topic_place = next(iter(cause.topics.values())).place.key

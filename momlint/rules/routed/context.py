@@ -6,28 +6,21 @@ table analysis.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence, Set
+from collections.abc import Callable, Iterable, Sequence, Set
 from functools import cached_property
 from typing import TYPE_CHECKING, NamedTuple
 
-from momlint.base.phrasing import listed, phrase
-from momlint.model.routed.arcs import first_colours
-from momlint.model.topology.uplinks import has_client_edges, needs_each_uplink
-from momlint.prove.routed.confirm import MORE_TIME, QUESTION_SECONDS, UndecidedScope
-from momlint.prove.routed.evidence import EngineResults
+from momlint.findings import RelatedDraft, Witness
+from momlint.model.routed.form import NO_ROW
+from momlint.prove.routed.context import SearchContext
 
 if TYPE_CHECKING:
-    from momlint.model.formulas.vocabulary import SpecVocabulary
-    from momlint.model.routed.budgets import BudgetModel, Measure
     from momlint.model.routed.form import Overlay
     from momlint.model.routed.needs import Needs
-    from momlint.model.routed.questions import DestinationReport
+    from momlint.model.routed.tables import MessagePath
     from momlint.model.topology.resolved import Topology
-    from momlint.prove.routed.budgets.paths import LongestPaths
     from momlint.prove.routed.confirm import QueryRunner
-    from momlint.prove.routed.impact import FailureImpact, RoutedExemptions
     from momlint.prove.routed.recovery.tables import ExpandedTables
-    from momlint.prove.routed.timing import BudgetedLatencies, BudgetScope
     from momlint.rules.protocols.flooding.rules import ConvergenceCheck
     from momlint.rules.routed.blame import Causes
     from momlint.rules.routed.recovery_faults import RecoveryFacts
@@ -48,7 +41,7 @@ class ContextRole(NamedTuple):
     settling: ConvergenceCheck | None = None
 
 
-class CheckContext(EngineResults):
+class CheckContext(SearchContext):
     """A topology being checked. It holds only inputs and caches: each analysis runs when a check first needs it."""
 
     of_all_levels: CheckContext | None
@@ -63,8 +56,7 @@ class CheckContext(EngineResults):
         role: ContextRole | None = None,
     ) -> None:
         """Create the context. `entries` holds the expanded recovery tables, and `needs` any precomputed pairs."""
-        super().__init__(topology, overlay, ask, needs)
-        self.entries = entries
+        super().__init__(topology, overlay, ask, entries, needs)
         role = role or ContextRole()
         self.selects = role.selects
         self.checks_only_loops = role.checks_only_loops
@@ -72,192 +64,12 @@ class CheckContext(EngineResults):
         self.of_all_levels = role.of_all_levels
         self.settling = role.settling
 
-    @property
-    def has_normal_routes(self) -> bool:
-        """Return whether the routes for normal operation are fully known."""
-        sections = ("brokers", "links", "routing.tables", "failures.colours", "failures.recovery")
-        return self.is_whole(*sections) and (not self.rows_are_recovery or bool(self.without_failure.any()))
-
-    @cached_property
-    def spec_names(self) -> SpecVocabulary:
-        """Return the names that the specifications may use."""
-        from momlint.model.formulas.vocabulary import names_of
-        from momlint.prove.routed.recovery.colours import with_normal_colour
-        from momlint.prove.routed.specifications.tolerated import with_planned_exemptions
-
-        return with_planned_exemptions(names_of(with_normal_colour(self.topology)), self.topology, self.overlay)
-
-    @cached_property
-    def spec_overlay(self) -> Overlay:
-        """Return the routing model with the colours of the specifications: the declared ones, and normal operation."""
-        if not self.topology.specs or len(self.spec_names.colours) == self.named_colours:
-            return self.declared_overlay
-        return first_colours(self.overlay, len(self.spec_names.colours))
-
-    @cached_property
-    def by_destination(self) -> DestinationReport | None:
-        """Return what the workers have found on the computed paths, or None if this process must check them."""
-        topology, overlay, spread = self.topology, self.spec_overlay, self.ask.spread
-        if spread is None or overlay.routed is None or topology.incomplete or has_client_edges(topology):
-            return None
-        from momlint.model.routed.questions import DestinationQuery
-        from momlint.prove.routed.destinations import destinations_of, path_formulas
-        from momlint.prove.routed.reductions import few_relays
-        from momlint.prove.routed.specifications.tolerated import without_twins
-
-        names, declared = self.spec_names, self.declared_overlay
-        formulas = path_formulas(names, topology.specs) if self.selects("MOM701") else []
-        has_colours = self.selects("MOM407") and "failures.colours" in topology.section_places
-        loop_colours = declared.colours if has_colours and few_relays(declared) is None else 0
-        dests: Sequence[int] = range(overlay.n)
-        if not loop_colours:
-            dests = without_twins(topology, overlay, names, formulas, destinations_of(names, formulas))
-        seconds = self.ask.timeout or QUESTION_SECONDS
-        return spread.destinations(DestinationQuery(overlay, dests, loop_colours, names, formulas, seconds))
-
-    @cached_property
-    def needs_each_uplink(self) -> bool:
-        """Return whether some route must hold over several uplinks."""
-        return needs_each_uplink(self.topology)
-
-    @cached_property
-    def _budgets_need_paths(self) -> bool:
-        """Return whether the overlay may lack failures or next hops that the budgets need."""
-        if not self._has_budgets or (self.topology.tolerate is None and self.overlay.routed is None):
-            return False
-        from momlint.prove.routed.recovery.colours import always_computes_paths
-
-        return always_computes_paths(self.topology)
-
-    @cached_property
-    def budget_scope(self) -> BudgetScope | None:
-        """Return the lengths of the budgeted routes, or None if the rules measure them in the overlay of `budgeted`."""
-        if not self._budgets_need_paths:
-            return None
-        from momlint.prove.routed.budgets.lengths import RouteSearch, has_dense_routes
-        from momlint.prove.routed.timing import BudgetScope
-
-        if has_dense_routes(self.model):
-            return None
-        ask = self.ask
-        search = RouteSearch(
-            self.model,
-            seconds=ask.timeout or QUESTION_SECONDS,
-            solver=ask.witness_solver(),
-            on_workers=None if ask.spread is None else ask.spread.route_lengths,
-        )
-        self.leave_budgets_undecided(search.unfinished)
-        if names := [self.topology.topics[topic].name for topic in search.incomplete]:
-            ask.leave_too_many(phrase("whether-budgets-survive", topics=listed(names)), names)
-        return BudgetScope(search)
-
-    @cached_property
-    def budgeted(self) -> CheckContext:
-        """Return the context that holds the paths over a budget. It shares only the declared colours with this one."""
-        if not self._budgets_need_paths:
-            return self
-        if self.budget_scope is not None:
-            return CheckContext(self.topology, self.budget_scope.overlay, self.ask)
-        from momlint.prove.routed.next_hops.build import build
-        from momlint.prove.routed.recovery.colours import implied_failures
-
-        failures = implied_failures(self.topology).failures
-        # The workers that measure the latencies heal their own destinations. Hops and failover need all at once.
-        is_divided = self.ask.spread is not None and not (self.topology.takeover or self.budget_topics("hops"))
-        overlay, _ = build(self.topology, self.needs, failures, routed=() if is_divided else self.model.by_destination)
-        return CheckContext(self.topology, overlay, self.ask, needs=self.needs)
-
-    def leave_budgets_undecided(self, reasons: Mapping[int, str]) -> None:
-        """Record that the search of some budgets did not finish. `reasons` is keyed by the index of the topic."""
-        if reasons:
-            names = [self.topology.topics[topic].name for topic in sorted(reasons)]
-            subject = phrase("whether-named-budgets-hold", topics=listed(names))
-            self.ask.leave_undecided(subject, reasons[min(reasons)], UndecidedScope(names, MORE_TIME))
-
-    def budget_topics(self, *measures: Measure) -> list[str]:
-        """Return the names of the topics that have a budget for one of the measures."""
-        names = []
-        for topic in self.topology.topics:
-            has_budget = {"latency": topic.has_latency_budget, "hops": topic.max_hops is not None}
-            if any(has_budget[measure] for measure in measures):
-                names.append(topic.name)
-        return names
-
-    @property
-    def _has_budgets(self) -> bool:
-        return any(topic.has_latency_budget or topic.max_hops is not None for topic in self.topology.topics)
-
-    @property
-    def ties_may_lose(self) -> bool:
-        """Return whether computed next hops meet static routes, or stay fixed after a failure."""
-        topology = self.topology
-        if topology.protocol != "shortest-path" or self.rows_are_recovery or topology.recovery_file is not None:
-            return False
-        return self.has_rows or self.assumed == "keep"
-
-    @cached_property
-    def model(self) -> BudgetModel:
-        """Return the routing rules, for the searches that follow every equally short path."""
-        from momlint.model.routed.budgets import BudgetModel
-
-        return BudgetModel(self.topology, self.overlay)
-
     @cached_property
     def causes(self) -> Causes:
         """Return the root causes of the failed deliveries."""
         from momlint.rules.routed.blame import Causes
 
         return Causes(self)
-
-    @cached_property
-    def cutting(self) -> FailureImpact:
-        """Return the analysis of which pairs each failure disconnects."""
-        from momlint.prove.routed.impact import FailureImpact
-
-        return FailureImpact(self, None if self.of_all_levels is None else self.of_all_levels.cutting)
-
-    @cached_property
-    def exemptions(self) -> RoutedExemptions:
-        """Return the counts of the routes that failures exempt."""
-        from momlint.prove.routed.impact import RoutedExemptions
-
-        return RoutedExemptions(self)
-
-    @cached_property
-    def latencies(self) -> BudgetedLatencies | BudgetScope | None:
-        """Return the latencies of the routes that have a budget, or None if there are none or they are unknown."""
-        if not self.is_whole("brokers", "links", "routing.tables", "failures.recovery"):
-            return None
-        if not any(topic.has_latency_budget for topic in self.topology.topics):
-            return None
-        if self.budget_scope is not None:
-            return self.budget_scope
-        from momlint.prove.routed.timing import BudgetedLatencies
-
-        self.ask.record_scope(phrase("how-long-messages-take"), self.budget_topics("latency"))
-        latencies = BudgetedLatencies(self.budgeted)
-        return latencies if latencies.pairs.size else None
-
-    @cached_property
-    def longest_paths(self) -> LongestPaths | None:
-        """Return the search for the longest paths of the budgets, or None if there are none or they are unknown."""
-        if not self.is_whole("brokers", "links", "routing.tables", "failures.recovery"):
-            return None
-        if not self._has_budgets:
-            return None
-        if self.budget_scope is not None:
-            return self.budget_scope
-        from momlint.prove.routed.budgets.paths import OverlayPaths
-
-        ask = self.ask
-        return OverlayPaths(
-            self.model,
-            self.budgeted.overlay,
-            self.budgeted.all_colours,
-            seconds=ask.timeout or QUESTION_SECONDS,
-            solver=ask.witness_solver(),
-            on_workers=None if ask.spread is None else ask.spread.longest_paths,
-        )
 
     @cached_property
     def recovery(self) -> RecoveryFacts | None:
@@ -281,3 +93,46 @@ class CheckContext(EngineResults):
         if not self.cutting.input_complete or not self.is_whole("failures.tolerate", "failures.colours", "groups"):
             return False
         return required_rules <= silent
+
+    # -- related locations -------------------------------------------------------------------------------------------
+
+    def steps(self, found: MessagePath) -> list[RelatedDraft]:
+        """Return a source location for each step of a path: the configured route, or else the broker."""
+        names, steps = self.names(found.brokers), []
+        for at, broker in enumerate(found.brokers):
+            row = found.rows[at] if at < len(found.rows) else NO_ROW
+            place = self.row_place(row) if self.has_row(row) else self.broker_place(broker)
+            sent = (
+                f"`{names[at]}` sends the message to `{names[at + 1]}`"
+                if at + 1 < len(names)
+                else f"the message is at `{names[at]}`"
+            )
+            steps.append(RelatedDraft(place, sent))
+        return steps
+
+    def colour_defined(self, witness: Witness) -> list[RelatedDraft]:
+        """Return where a counterexample's colour is declared, provided that something fails in that colour.
+
+        For a tolerated failure without a colour, return where its links and brokers are declared.
+        """
+        if witness.colour is None:
+            return self._critical(witness.cut)
+        for index, colour in enumerate(self.topology.colours):
+            if colour.name == witness.colour and not self.without_failure[index]:
+                return [RelatedDraft(colour.place, f"scenario {colour.name} is defined here")]
+        return []
+
+    def _critical(self, failed: Sequence[str]) -> list[RelatedDraft]:
+        if not failed:
+            return []
+        links = [(f"link `{link.id}`", link.place) for link in self.topology.links if link.id in failed]
+        brokers = [(f"broker `{broker.id}`", broker.place) for broker in self.topology.brokers if broker.id in failed]
+        return [RelatedDraft(place, f"{name} is declared here", is_critical=True) for name, place in (*links, *brokers)]
+
+    def elements_declared(self, elements: Iterable[int]) -> list[RelatedDraft]:
+        """Return a related location for the declaration of each link, broker or group."""
+        cutting = self.cutting
+        return [
+            RelatedDraft(cutting.place(element), f"{cutting.words([element])} is declared here", is_critical=True)
+            for element in elements
+        ]

@@ -42,22 +42,15 @@ from momlint.model.topology.resolved import Tolerate
 from momlint.model.topology.service_levels import counted_tolerate
 from momlint.model.topology.takeover import split_brokers
 from momlint.model.topology.uplinks import required_topics
+from momlint.prove.routed.custom_rules import OtherPath, chosen, other_paths, with_ends
 from momlint.prove.routed.graph.latency import failed_ends, served_ends
 from momlint.prove.routed.next_hops.routing import cheapest_live_arcs, entries, measure, walk, with_routes
+from momlint.prove.routed.tolerance import describe_tolerance, disconnecting_combinations, pairs_of_unreported_topics
 from momlint.prove.routed.uplinks.walks import brokers_of
 from momlint.rules.routed import budgets, failures, recovery, routes
 from momlint.rules.routed import routes as find_unsafe_uplink
 from momlint.rules.routed.context import CheckContext
-from momlint.rules.routed.custom_paths import (
-    OtherPath,
-    chosen,
-    derive_context,
-    other_paths,
-    place_of,
-    subject,
-    with_ends,
-    with_tie,
-)
+from momlint.rules.routed.custom_paths import derive_context, path_label, place_of, subject, with_tie
 from momlint.rules.routed.uplinks import UplinkFindings
 
 if TYPE_CHECKING:
@@ -214,7 +207,7 @@ def find_escapes(policy: CustomRule, context: CheckContext) -> Iterator[Draft]:
         path = min(paths_to[broker], key=lambda path: (path.needs_tie, path.colour))
         draft = replace(
             _reaching_draft(policy, restricted, broker, path.topic or None, path.witness(restricted)),
-            label=path.label("leaves the allowed brokers", restricted),
+            label=path_label(path, "leaves the allowed brokers", restricted),
             affected=Affected(_topics_on(paths_to[broker])),
         )
         yield with_tie(policy, draft, needs_tie=path.needs_tie)
@@ -474,7 +467,7 @@ def find_untolerated_failures(policy: CustomRule, context: CheckContext) -> Iter
     restricted = derive_context(policy, context, topics, promise=tolerate)
     if not restricted.cutting.input_complete:
         return
-    requirement = failures.describe_tolerance(tolerate)
+    requirement = describe_tolerance(tolerate)
     yield from _disconnections(policy, restricted, tolerate, requirement)
     for draft in failures.static_route_failures(restricted, tolerate, beyond_promise=False):
         yield _at_first_topic(policy, restricted, draft, requirement)
@@ -541,12 +534,12 @@ def _disconnections(
     cutting, overlay = restricted.cutting, restricted.overlay
     within = frozenset(cutting.elements.within(promise))
     single_failures = [(cut.element,) for cut in cutting.survey if cut.element in within]
-    combined_failures = failures.disconnecting_combinations(restricted, promise)
+    combined_failures = disconnecting_combinations(restricted, promise)
     all_pairs = overlay.keys.pair(overlay.pair_source, overlay.pair_dest)
     reported = np.zeros(len(all_pairs), np.bool_)
     for failed in (*single_failures, *combined_failures):
         cut = cutting.pairs(failed)
-        new = failures.pairs_of_unreported_topics(restricted, all_pairs, reported) & cut
+        new = pairs_of_unreported_topics(restricted, all_pairs, reported) & cut
         reported |= cut
         if not new.any():
             continue
@@ -567,7 +560,7 @@ def _disconnections(
             data={"promised": requirement, "elements": witness.cut},
             witness=witness,
             affected=affected,
-            related=cutting.declared(failed),
+            related=restricted.elements_declared(failed),
         )
 
 

@@ -20,10 +20,10 @@ from momlint.model.routed.needs import pairs_at
 from momlint.model.routed.tables import MessagePath
 from momlint.model.topology.resolved import Topology
 from momlint.model.topology.takeover import ROLES
-from momlint.prove.exemptions import ClientLosses, RouteEnds, idle_entry, separate_entries
+from momlint.prove.exemptions import ClientLosses, RouteEnds, separate_entries
 from momlint.prove.routed.cases import CutFinder, CutQuery, Ends
 from momlint.prove.routed.next_hops.routing import reached_from, walk
-from momlint.rules.failures import failed_with_targets
+from momlint.rules.failures import failed_with_targets, idle_entry, lost_client_findings
 from momlint.rules.routed.blame import blame
 from momlint.rules.routed.context import CheckContext
 from momlint.rules.routed.subjects import row as row_subject
@@ -61,7 +61,7 @@ def _lost_with_zone(topology: Topology) -> Iterator[Draft]:
         for topic in topology.topics
     ]
     everyone = range(len(topology.brokers))
-    return ClientLosses(topology).findings(routes or [RouteEnds(None, everyone, everyone)])
+    return lost_client_findings(topology, routes or [RouteEnds(None, everyone, everyone)])
 
 
 def _target_lists(context: CheckContext) -> Iterator[tuple[int, str, tuple[int, ...]]]:

@@ -42,7 +42,7 @@ from momlint.prove.routed.recovery.colours import MAX_COLOURS, FailedElements, c
 from momlint.prove.routed.reductions import Subnetwork, few_relays, loops_of, subnetworks, summary_of, sweep
 from momlint.rules.routed.context import CheckContext
 from momlint.rules.routed.recovery_faults import RecoveryGap
-from momlint.rules.routed.subjects import hop, row
+from momlint.rules.routed.subjects import hop
 from momlint.rules.routed.subjects import row as row_subject
 from momlint.rules.routed.wording import colour_names, in_colours, other_faults, them
 
@@ -50,7 +50,7 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.findings import Subject
-    from momlint.rules.routed.recovery_faults import RouteFault
+    from momlint.prove.routed.recovery.faults import RouteFault
 
 
 #: The maximum number of conflicting routes to show.
@@ -381,7 +381,7 @@ def find_not_shortest_after_failure(context: CheckContext) -> Iterator[Draft]:
             witness=witness,
             steps=context.steps(walk),
             affected=affected,
-            about=[frozenset({row(fault.row)})],
+            about=[frozenset({row_subject(fault.row)})],
             related=context.colour_defined(witness),
         )
 
@@ -530,7 +530,7 @@ def find_route_uses_failed_element(context: CheckContext) -> Iterator[Draft]:
             witness=witness,
             affected=affected,
             # An unused route must not supersede findings about other routes over the same hop.
-            about=[frozenset({row(fault.row), hop(at, to)} if len(keys) else {row(fault.row)})],
+            about=[frozenset({row_subject(fault.row), hop(at, to)} if len(keys) else {row_subject(fault.row)})],
             rank=int(keys[0]) if len(keys) else LAST_RANK,
             related=[*context.colour_defined(witness), *elsewhere],
         )

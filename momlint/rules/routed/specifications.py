@@ -4,33 +4,29 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from functools import partial
-from itertools import islice
 from typing import TYPE_CHECKING
 
-from momlint.base.clock import limited
-from momlint.base.errors import ReplayError
 from momlint.base.phrasing import arrow, phrase
 from momlint.findings import Draft, RelatedDraft, Witness
 from momlint.findings.verdict import Limit
 from momlint.model.formulas.reading import can_check, read_spec, title
 from momlint.model.formulas.syntax import TRUE
 from momlint.model.formulas.systems import SpecError, SpecFalse, SpecTrue
-from momlint.model.routed.tables import Moves, moves, only_entries
-from momlint.model.topology.uplinks import has_client_edges
 from momlint.prove.conclusions import Conclusion
-from momlint.prove.routed.confirm import QUESTION_SECONDS
 from momlint.prove.routed.graph.latency import served_ends
-from momlint.prove.routed.next_hops.routing import walk, with_routes
+from momlint.prove.routed.specifications.search import (
+    always_holds,
+    first_violation,
+    moves_of,
+    replay_trace,
+    with_routes_read,
+)
 from momlint.prove.temporal import formula_when_tolerated, how_to_limit
 from momlint.rules.routed.context import CheckContext
 from momlint.rules.specifications import unmet_premise
-from momlint.rules.wording import WIDER_SEARCH_SHARE
-from momlint.solvers.sessions import GaveUp
 
 if TYPE_CHECKING:
     from momlint.model.formulas.systems import SpecTrace
-    from momlint.model.formulas.vocabulary import SpecVocabulary
-    from momlint.model.routed.form import Overlay
     from momlint.model.topology.resolved import Spec
     from momlint.prove.routed.specifications.tolerated import ToleratedViolation
     from momlint.prove.routed.uplinks.walks import WalkSearch
@@ -47,8 +43,8 @@ def find_spec_false(context: CheckContext) -> Iterator[Conclusion]:
     from momlint.prove.routed.uplinks.walks import WalkSearch
 
     names = context.spec_names
-    overlay, dests = _with_routes_read(context, names)
-    steps = _moves_of(context, overlay)
+    overlay, dests = with_routes_read(context, names)
+    steps = moves_of(context, overlay)
     walks = WalkSearch(topology, overlay, context.all_colours[: overlay.colours])
     for spec in topology.specs:
         subject = phrase("whether-holds", title=title(spec))
@@ -63,7 +59,7 @@ def find_spec_false(context: CheckContext) -> Iterator[Conclusion]:
 def _warnings(context: CheckContext, walks: WalkSearch, spec: Spec) -> Iterator[Conclusion]:
     """Check a specification that holds in each colour for a violation in a failure, or else for an unmet premise."""
     if formula_when_tolerated(context.topology, context.spec_names, spec) != TRUE:
-        violations = _first_violation(context, walks, spec)
+        violations = first_violation(context, walks, spec)
         if violations is None:
             yield Limit("specifications-in-failures")
         else:
@@ -74,74 +70,15 @@ def _warnings(context: CheckContext, walks: WalkSearch, spec: Spec) -> Iterator[
     yield from _unmet_premise(context, walks, spec)
 
 
-def _first_violation(context: CheckContext, walks: WalkSearch, spec: Spec) -> list[ToleratedViolation] | None:
-    """Return at most one violation in a tolerated failure, or None if the search exceeds its limit."""
-    formula = formula_when_tolerated(context.topology, context.spec_names, spec)
-    if formula == TRUE:
-        return []
-    from momlint.prove.routed.specifications.tolerated import ToleratedSearch
-
-    violations = ToleratedSearch(walks, context.spec_names, formula).violations()
-    try:
-        return limited((context.ask.timeout or QUESTION_SECONDS) * WIDER_SEARCH_SHARE, lambda: [*islice(violations, 1)])
-    except GaveUp:
-        return None
-
-
 def _unmet_premise(context: CheckContext, walks: WalkSearch, spec: Spec) -> Iterator[Draft]:
     read = read_spec(context.spec_names, spec.text, spec.logic)
     assert not isinstance(read, SpecError)
-    return unmet_premise(spec, partial(_holds, context, walks), is_about_failover=read.model == "takeover")
-
-
-def _holds(context: CheckContext, walks: WalkSearch, spec: Spec) -> bool:
-    """Return whether a formula that the file does not have is known to hold in every state."""
-    from momlint.prove.routed.destinations import destinations_of, path_formulas
-    from momlint.prove.routed.specifications.checking import decide_spec
-
-    names = context.spec_names
-    overlay = with_routes(context.spec_overlay, destinations_of(names, path_formulas(names, [spec])))
-    result = decide_spec(overlay, names, spec.text, spec.logic, moves=_moves_of(context, overlay), walks=walks)
-    return isinstance(result, SpecTrue) and _first_violation(context, walks, spec) == []
-
-
-def _moves_of(context: CheckContext, overlay: Overlay) -> Moves:
-    return moves(_between_hubs(overlay) if has_client_edges(context.topology) and overlay.routed is None else overlay)
-
-
-def _between_hubs(overlay: Overlay) -> Overlay:
-    """Drop the entries of and for the edges. `WalkSearch` follows their messages over each uplink."""
-    assert overlay.transit is not None
-    return only_entries(overlay, overlay.transit[:, None] & overlay.transit)
-
-
-def _with_routes_read(context: CheckContext, names: SpecVocabulary) -> tuple[Overlay, set[int] | None]:
-    """Add the next hops that the specifications need. Also return the destinations to check, or None for all."""
-    overlay = context.spec_overlay
-    if overlay.routed is None:
-        return overlay, None
-    from momlint.prove.routed.destinations import destinations_of, path_formulas
-    from momlint.prove.routed.specifications.tolerated import without_twins
-    from momlint.solvers.routed.specifications import is_small
-
-    # The solver confirms the specifications of a small network, and needs all next hops for that.
-    if not is_small(overlay) and (report := context.by_destination) is not None:
-        failing = {state.dest for state in report.failing if state is not None}
-        return with_routes(overlay, sorted(failing)), failing
-    formulas = path_formulas(names, context.topology.specs)
-    read = destinations_of(names, formulas)
-    checked = without_twins(context.topology, overlay, names, formulas, read)
-    dests = read if is_small(overlay) else checked
-    if len(dests) < overlay.n:
-        routed = with_routes(overlay, dests)
-    else:
-        routed = context.complete_overlay if overlay is context.declared_overlay else with_routes(overlay)
-    return routed, set(checked) if len(checked) < len(read) else None
+    return unmet_premise(spec, partial(always_holds, context, walks), is_about_failover=read.model == "takeover")
 
 
 def _message_finding(context: CheckContext, spec: Spec, trace: SpecTrace) -> Draft:
     if not trace.is_alternative:
-        _replay(context, spec, trace)
+        replay_trace(context, spec, trace)
     assert trace.source is not None
     assert trace.dest is not None
     witness = Witness(
@@ -235,23 +172,3 @@ def _failover_finding(spec: Spec, trace: SpecTrace) -> Draft:
         data={"specification": spec.name or ""},
         witness=Witness(trace=tuple(trace.lines())),
     )
-
-
-def _replay(context: CheckContext, spec: Spec, trace: SpecTrace) -> None:
-    """Replay the trace on the routing model, and raise `ReplayError` if the message takes a different path."""
-    assert trace.source is not None
-    assert trace.dest is not None
-    brokers = walk(context.spec_overlay, trace.colour or 0, trace.source, trace.dest).brokers
-    # The replay lists a broker twice if it routes to itself, but the trace lists it once.
-    if len(brokers) > 1 and brokers[-1] == brokers[-2]:
-        brokers = brokers[:-1]
-    is_complete = trace.loop is not None
-    if trace.walk != (brokers if is_complete else brokers[: len(trace.walk)]):
-        raise ReplayError(
-            phrase(
-                "spec-trace-not-replayed",
-                title=title(spec),
-                trace=arrow(context.names(trace.walk)),
-                walk=arrow(context.names(brokers)),
-            )
-        )

@@ -469,10 +469,8 @@ def report_sections(loaded: LoadedTopology, context: CheckContext, request: Requ
             ask.record_unanswered(phrase("section", name=name), [time_limit_reason(request)])
         else:
             sections.append(built_section)
-    if "coverage" in request.sections:
-        from momlint.answers.routed.coverage import section as coverage
-
-        coverage_section = limited(seconds, lambda: coverage(loaded))
+    if request.coverage is not None:
+        coverage_section = limited(seconds, partial(request.coverage, loaded))
         if coverage_section is None:
             ask.record_unanswered(phrase("proof-lines"), [time_limit_reason(request)])
         else:

@@ -13,12 +13,12 @@ from momlint.base.phrasing import counted, phrase
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Subject, Witness
 from momlint.model.routed.budgets import Budget, BudgetModel, UplinkGoal
 from momlint.model.routed.form import NO_ROW
-from momlint.prove.routed.evidence import EngineResults
 from momlint.prove.routed.next_hops.routing import entry
 from momlint.prove.routed.requests import UplinksRequest
 from momlint.prove.routed.uplinks.search import Example, Record, UplinkSearch
 from momlint.prove.routed.uplinks.walks import Attachment, Scenario, UplinkNetwork
 from momlint.rules.routed import subjects
+from momlint.rules.routed.context import CheckContext
 
 _KEEPS: Final = "an edge keeps any uplink that works"
 
@@ -26,7 +26,7 @@ _KEEPS: Final = "an edge keeps any uplink that works"
 class UplinkFindings:
     """The faults of the uplinks of one topology. Creating it runs the search."""
 
-    def __init__(self, context: EngineResults, model: BudgetModel, *, only_loops: bool = False) -> None:
+    def __init__(self, context: CheckContext, model: BudgetModel, *, only_loops: bool = False) -> None:
         self._context = context
         self._topology = context.topology
         self._model = model

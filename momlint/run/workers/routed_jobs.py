@@ -111,7 +111,7 @@ class MeasureParts(_OnBudgets[MeasuredRoutes]):
     def run(self, unit: int) -> MeasuredRoutes:
         measured = measure_routes(self.model, self.query._replace(routes=self.query.routes[self._block(unit)]))
         if self.query.solver is not None:
-            self.query.solver.check_lengths(measured.witness)
+            measured.witness = self.query.solver.check_lengths(measured.witness)
         return measured
 
     def undecided(self, unit: int, fault: UnitFault) -> MeasuredRoutes:
@@ -131,7 +131,7 @@ class PathParts(_OnBudgets[FoundPaths]):
         query = self.query._replace(subscriptions=self.query.subscriptions[self._block(unit)])
         found = search(self.model, self.overlay, query)
         if query.solver is not None:
-            query.solver.check_lengths(found.witness)
+            found.witness = query.solver.check_lengths(found.witness)
         return found
 
     def undecided(self, unit: int, fault: UnitFault) -> FoundPaths:

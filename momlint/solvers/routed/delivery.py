@@ -27,16 +27,13 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence, Set
 from dataclasses import replace
-from typing import TYPE_CHECKING, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, NamedTuple, Protocol, TypeAlias
 
-from momlint.base.errors import ReplayError
-from momlint.base.phrasing import phrase
 from momlint.base.rendering import template
 from momlint.model.failures import Failure
 from momlint.model.routed.arcs import Elements
 from momlint.model.routed.budgets import Budget, BudgetModel, Server, UplinkGoal
 from momlint.model.topology.uplinks import needs_each_uplink, required_topics, topics_with_several_uplinks
-from momlint.prove.routed.budgets.longest import Towards
 from momlint.solvers.choose import open_session
 from momlint.solvers.routed.budgets import BudgetScript, RouteScript, check_stubs
 from momlint.solvers.routed.script_data import CorePaths, ScenarioChoice, conjunction, core_paths, disjunction
@@ -159,7 +156,26 @@ class LostRoutesScript(LossScript):
         return template("smt/lost_routes.smt2.j2").render(s=self, names=names)
 
 
-def losing_failures(model: BudgetModel, script: LostRoutesScript, session: SolverSession) -> Iterator[Failure]:
+class RouteReplay(Protocol):
+    """The graph engine's replay of the routes to one destination."""
+
+    def smallest(self, route: Route, parts: Sequence[Failure]) -> Failure:
+        """Return the failure of those `parts` that the loss of a route needs. Raises `ReplayError` if it arrives."""
+        ...
+
+    def lost(self, routes: Iterable[Route], failure: Failure) -> set[Route]:
+        """Return those of some routes that a failure loses."""
+        ...
+
+
+class Replays(NamedTuple):
+    """The replay on momlint's own next hops, and the one on all equally short paths."""
+
+    own_ties: RouteReplay
+    any_tie: RouteReplay
+
+
+def losing_failures(script: LostRoutesScript, session: SolverSession, replays: Replays) -> Iterator[Failure]:
     """Yield failures until each route that some tolerated failure loses is lost in one of them.
 
     Raises `GaveUp`, or `ReplayError` if the graph engine does not lose a route that the solver names.
@@ -169,9 +185,7 @@ def losing_failures(model: BudgetModel, script: LostRoutesScript, session: Solve
     if session.find(Some([script.symbol(route) for route in remaining])) is None:
         return
     # A loss on momlint's own next hops is an error, so it goes before one that needs another tie.
-    for has_own_ties in (True, False):
-        replay = _Replay(model, script, has_own_ties=has_own_ties)
-        assumed = ["own_ties"] if has_own_ties else []
+    for replay, assumed in ((replays.own_ties, ["own_ties"]), (replays.any_tie, [])):
         while remaining:
             symbols = [script.symbol(route) for route in remaining]
             solution = session.find(Every([Some(symbols), *assumed]))
@@ -182,57 +196,6 @@ def losing_failures(model: BudgetModel, script: LostRoutesScript, session: Solve
             yield failure
             lost = replay.lost(remaining, failure)
             remaining = [other for other in remaining if other not in lost]
-
-
-class _Replay:
-    """Follows the messages of a script's routes without the solver."""
-
-    def __init__(self, model: BudgetModel, script: LostRoutesScript, *, has_own_ties: bool) -> None:
-        self._model = model
-        self._towards = Towards(model, script.dest)
-        self._only_loops = script.only_loops
-        self._has_own_ties = has_own_ties
-
-    def smallest(self, route: Route, parts: Sequence[Failure]) -> Failure:
-        """Return the failure of those `parts` that the loss of a route needs. Raises `ReplayError` if it arrives."""
-        needed = list(parts)
-        if not self.lost([route], _together(needed)):
-            source, dest = (self._model.topology.brokers[home].id for home in route)
-            raise ReplayError(phrase("loss-not-replayed", source=source, dest=dest, colour=""))
-        for part in reversed(parts):
-            others = [other for other in needed if other is not part]
-            if self.lost([route], _together(others)):
-                needed = others
-        return _together(needed)
-
-    def lost(self, routes: Iterable[Route], failure: Failure) -> set[Route]:
-        """Return those of some routes that a failure loses on their way to the destination of the script."""
-        lost = set()
-        for route in routes:
-            ends = self._model.served(route, failure)
-            if ends is not None and ends[1] == self._towards.dest and self._loses(ends[0], failure):
-                lost.add(route)
-        return lost
-
-    def _loses(self, source: int, failure: Failure) -> bool:
-        towards = self._towards
-        if source == towards.dest:
-            return False
-        if not (self._only_loops or towards.shortest_choices(source, failure).steps[source]):
-            return False  # The search for cuts decides a route without a path.
-        choices = towards.choices(source, failure, has_failure=any(failure))
-        if not self._has_own_ties:
-            return choices.lost_path(only_loops=self._only_loops) is not None
-        brokers = [source, *(arc.head for arc in choices.own_path())]
-        if self._only_loops:
-            return brokers[-1] in brokers[:-1]
-        return brokers[-1] != towards.dest
-
-
-def _together(failures: Sequence[Failure]) -> Failure:
-    links = [link for failure in failures for link in failure.links]
-    brokers = [broker for failure in failures for broker in failure.brokers]
-    return Failure.of(links, brokers)
 
 
 class ScriptEnd(NamedTuple):

@@ -15,10 +15,10 @@ it confirms.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Sequence, Set
+from collections.abc import Callable, Iterable, Iterator, Sequence, Set
 from copy import copy
 from dataclasses import replace
-from typing import TYPE_CHECKING, Self, TypeAlias
+from typing import TYPE_CHECKING, Protocol, Self, TypeAlias
 
 import numpy as np
 
@@ -42,14 +42,19 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.model.failures import Failure
-    from momlint.model.routed.budgets import Budget, BudgetModel, BudgetQuery, LengthWitness, UplinkGoal
+    from momlint.model.routed.budgets import (
+        Budget,
+        BudgetModel,
+        BudgetQuery,
+        LengthWitness,
+        UplinkGoal,
+        WitnessedBudgets,
+    )
     from momlint.model.routed.form import Overlay
-    from momlint.model.routed.questions import CutClaim, Verdict
+    from momlint.model.routed.questions import CutClaim, InParts, PartSolver, Verdict
     from momlint.model.topology.resolved import Topology
-    from momlint.prove.routed.budgets.paths import LongestPaths
-    from momlint.prove.routed.requests import Distributor
     from momlint.solvers.routed.cases import CaseShapes
-    from momlint.solvers.routed.delivery import Senders
+    from momlint.solvers.routed.delivery import Replays, Senders
     from momlint.solvers.routed.script_data import PathScript
     from momlint.solvers.routed.scripts import EntryGraph
     from momlint.solvers.sessions import SolverSession
@@ -90,6 +95,26 @@ _ENOUGH = 10.0
 Opener: TypeAlias = "Callable[[CutScript], SolverSession]"
 
 
+class SolverWorkers(Protocol):
+    """The workers to which an engine hands the parts of a query. A method returns None if the query is too small."""
+
+    def confirm(self, engine: PartSolver, overlay: Overlay, question: RoutingQuery) -> InParts[Verdict] | None:
+        """Decide a query with an engine that checks witnesses. Raises `WrongWitness` if it refuses one."""
+        ...
+
+    def confirm_survey(
+        self, engine: PartSolver, overlay: Overlay, elements: Elements, asked: Sequence[int]
+    ) -> InParts[Survey] | None:
+        """Like `confirm`, for the single points of failure."""
+        ...
+
+    def budgets(
+        self, model: BudgetModel, queries: Sequence[BudgetQuery], solver: str, limits: SolverLimits, seconds: float
+    ) -> InParts[set[Budget]] | None:
+        """Run budget queries that are expected to take `seconds` of CPU time."""
+        ...
+
+
 def rlimit_of(seconds: float) -> int:
     """Convert seconds to z3 resource units."""
     return int(seconds * RLIMIT_PER_SECOND)
@@ -109,7 +134,7 @@ class SmtEngine:
         timeout: float | None = None,
         rlimit: int | None = None,
         solver: str = "z3",
-        spread: Distributor | None = None,
+        spread: SolverWorkers | None = None,
     ) -> None:
         if rlimit is None:
             rlimit = DEFAULT_RLIMIT if timeout is None else rlimit_of(timeout)
@@ -181,21 +206,16 @@ class SmtEngine:
             return QueryUndecided(str(reason))
 
     def losing_failures(
-        self, model: BudgetModel, dest: int, senders: Senders, found: list[Failure], *, only_loops: bool
-    ) -> QueryProved | QueryUndecided:
-        """Add to `found` failures that show each lost route to a destination. Raises `ReplayError`.
+        self, model: BudgetModel, dest: int, senders: Senders, replays: Replays, *, only_loops: bool
+    ) -> Iterator[Failure]:
+        """Yield failures that show each lost route to a destination. Raises `GaveUp` or `ReplayError`.
 
-        `QueryProved` means that no tolerated failure loses another route.
+        If the iterator ends, no tolerated failure loses another route.
         """
         from momlint.solvers.routed.delivery import LostRoutesScript, losing_failures
 
         script = LostRoutesScript(model, dest, senders, only_loops=only_loops)
-        try:
-            for failure in losing_failures(model, script, open_session(self._solver, script.text(), self._limits())):
-                found.append(failure)
-        except GaveUp as reason:
-            return QueryUndecided(str(reason))
-        return QueryProved()
+        yield from losing_failures(script, open_session(self._solver, script.text(), self._limits()), replays)
 
     def unsafe_uplinks(self, model: BudgetModel, goals: Sequence[UplinkGoal]) -> frozenset[UplinkGoal] | QueryUndecided:
         """Return the goals that fail over some working uplink in some scenario."""
@@ -212,7 +232,7 @@ class SmtEngine:
             return QueryUndecided(str(reason))
         return frozenset(goal for query in refuted for goal in queries[query])
 
-    def exceeded_budgets(self, paths: LongestPaths) -> frozenset[Budget] | QueryUndecided:
+    def exceeded_budgets(self, paths: WitnessedBudgets) -> frozenset[Budget] | QueryUndecided:
         """Return the budgets that some path exceeds in some scenario, with ties broken in any way."""
         limits = self._limits()
         try:
@@ -220,31 +240,31 @@ class SmtEngine:
                 return exceeded
         except GaveUp as reason:
             return QueryUndecided(str(reason))
-        witness = paths.witness(self.for_part())
-        self.check_lengths(witness, limits)
+        witness = self.check_lengths(paths.witness(self.for_part()), limits)
         if witness.refusal is not None:
             raise WrongWitness(witness.refusal)
         return frozenset(witness.exceeded) if witness.undecided is None else QueryUndecided(witness.undecided)
 
-    def check_lengths(self, witness: LengthWitness, limits: SolverLimits | None = None) -> None:
-        """Let the solver check the rows and the claims of a witness, and replace them with the outcome."""
-        rows, claims, model = witness.rows, witness.claims, witness.model
-        witness.rows, witness.claims, witness.model = set(), [], None
+    def check_lengths(self, witness: LengthWitness, limits: SolverLimits | None = None) -> LengthWitness:
+        """Let the solver check the rows and the claims of a witness. Return a witness with the outcome instead."""
+        checked = replace(witness, rows=set(), claims=[], model=None)
         if witness.undecided is not None:
-            return
+            return checked
         limits = limits or self._limits()
+        rows = witness.rows
         try:
-            if model is not None and claims:
+            if witness.model is not None and witness.claims:
                 from momlint.solvers.routed.cases import CaseLengths
 
-                lengths = CaseLengths(model, claims)
-                rows |= lengths.rows
+                lengths = CaseLengths(witness.model, witness.claims)
+                rows = rows | lengths.rows
                 self._check_cases(lengths.shapes, limits)
             self._check("path_lengths", limits, rows=sorted(rows), bits=max(map(max, rows), default=0).bit_length() + 1)
         except WrongWitness as refusal:
-            witness.refusal = str(refusal)
+            return replace(checked, refusal=str(refusal))
         except GaveUp as reason:
-            witness.undecided = str(reason)
+            return replace(checked, undecided=str(reason))
+        return checked
 
     def check_cuts(self, claim: CutClaim) -> QueryUndecided | None:
         """Raise `WrongWitness` if a tolerated failure escapes the proof of a claim."""
@@ -261,7 +281,7 @@ class SmtEngine:
         for cases in shapes.scripts():
             self._check("cases", limits, cases=cases)
 
-    def _search_budgets(self, paths: LongestPaths, limits: SolverLimits) -> frozenset[Budget] | None:
+    def _search_budgets(self, paths: WitnessedBudgets, limits: SolverLimits) -> frozenset[Budget] | None:
         """Search for exceeded budgets, or return None to check a witness instead."""
         from momlint.solvers.routed.budgets import check_stubs, distance_queries, path_queries
 

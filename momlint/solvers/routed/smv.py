@@ -17,7 +17,7 @@ import re
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import combinations
-from typing import TYPE_CHECKING, Literal, NamedTuple
+from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
 
 import numpy as np
 
@@ -50,6 +50,7 @@ if TYPE_CHECKING:
     from momlint.model.routed.form import Overlay
     from momlint.model.routed.forwarding_rules import Case, ForwardingRules
     from momlint.model.routed.questions import RoutingQuery, Verdict
+    from momlint.model.routed.tables import MessagePath
     from momlint.solvers.nusmv import NusmvTrace
 
 
@@ -62,16 +63,24 @@ MAX_BRANCHES = 2_000_000
 MAX_SUPER_PATH_WORK = 4_000_000
 
 
+#: Follows a message through an overlay, given its colour, source and destination.
+Walk: TypeAlias = "Callable[[Overlay, int, int, int], MessagePath]"
+
+
 class SmvEngine:
     """An engine that decides ``arrive`` queries with NuSMV or nuXmv.
 
-    `program` is the executable; the default comes from MOMLINT_NUSMV or PATH. `timeout` is in seconds per query, or
-    None. `memory` is in MiB per process. Raises `UsageError` if the program is not found.
+    `walk` replays each counterexample. `program` is the executable; the default comes from MOMLINT_NUSMV or PATH.
+    `timeout` is in seconds per query, or None. `memory` is in MiB per process. Raises `UsageError` if the program is
+    not found.
     """
 
     name = "nusmv"
 
-    def __init__(self, program: str | None = None, timeout: float | None = None, memory: int = DEFAULT_MEMORY) -> None:
+    def __init__(
+        self, walk: Walk, program: str | None = None, timeout: float | None = None, memory: int = DEFAULT_MEMORY
+    ) -> None:
+        self._walk = walk
         self._program = find_nusmv(program)
         self._timeout = timeout
         self._memory = memory
@@ -87,7 +96,7 @@ class SmvEngine:
         if not question.sources.size or not question.colours.size:
             return QueryProved()
         try:
-            return _Session(overlay, question, self._ask).verdict()
+            return _Session(overlay, question, self._ask, self._walk).verdict()
         except GaveUp as reason:
             return QueryUndecided(str(reason))
 
@@ -119,9 +128,12 @@ def _cpu_seconds_with_children() -> float:
 class _Session:
     """The NuSMV runs for one query. Successive runs narrow a failure down to pairs and colours."""
 
-    def __init__(self, overlay: Overlay, question: RoutingQuery, ask: Callable[[str, bool], list[CheckedSpec]]) -> None:
+    def __init__(
+        self, overlay: Overlay, question: RoutingQuery, ask: Callable[[str, bool], list[CheckedSpec]], walk: Walk
+    ) -> None:
         self.overlay = overlay
         self.ask = ask
+        self.walk = walk
         self.n = overlay.n
         names = SpecVocabulary(tuple(str(i) for i in range(overlay.n)), tuple(f"c{i}" for i in range(overlay.colours)))
         self.model = SmvPathModel(overlay, names)
@@ -200,12 +212,10 @@ class _Session:
 
     def _replay(self, answer: CheckedSpec) -> bool:
         """Replay a counterexample on the routing tables. Raises `InternalError` if the paths differ."""
-        from momlint.prove.routed.next_hops.routing import walk
-
         counterexample = answer.counterexample
         if counterexample is not None:
             colour, source, dest, path = read_walk(counterexample)
-            replayed = walk(self.overlay, colour, source, dest)
+            replayed = self.walk(self.overlay, colour, source, dest)
             # The model represents both a dropped message and a self-loop as staying in place.
             shown = replayed.brokers
             if len(shown) > 1 and shown[-1] == shown[-2]:

@@ -35,11 +35,10 @@ if TYPE_CHECKING:
 
     from numpy.typing import NDArray
 
-    from momlint.model.routed.budgets import Budget, BudgetModel
+    from momlint.model.routed.budgets import Budget, BudgetModel, WitnessedBudgets
     from momlint.model.routed.form import Overlay
     from momlint.model.routed.questions import RoutingQuery, Survey, Verdict, Witnesses
-    from momlint.prove.routed.budgets.paths import LongestPaths
-    from momlint.prove.routed.requests import Distributor
+    from momlint.solvers.routed.engine import SolverWorkers
     from momlint.solvers.routed.script_data import PathScript
     from momlint.solvers.sessions import SolverLimits
 
@@ -75,7 +74,7 @@ class WitnessedEngine(SmtEngine):
         timeout: float | None = None,
         rlimit: int | None = None,
         solver: str = "z3",
-        spread: Distributor | None = None,
+        spread: SolverWorkers | None = None,
     ) -> None:
         super().__init__(timeout, rlimit, solver, spread)
         self._witnesses = witnesses
@@ -230,7 +229,7 @@ class WitnessedEngine(SmtEngine):
     def _can_afford(self, model: BudgetModel, seconds: float) -> bool:
         return seconds < expected_run_seconds(model.overlay)
 
-    def _search_budgets(self, paths: LongestPaths, limits: SolverLimits) -> frozenset[Budget] | None:
+    def _search_budgets(self, paths: WitnessedBudgets, limits: SolverLimits) -> frozenset[Budget] | None:
         """Search for exceeded budgets, or return None if that takes longer than the rest of the run."""
         seconds = expected_run_seconds(paths.model.overlay)
         try:

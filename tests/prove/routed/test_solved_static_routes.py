@@ -74,10 +74,10 @@ def test_the_graph_engine_alone_leaves_those_topics_undecided():
 def test_a_destination_at_which_z3_gives_up_leaves_the_others_decided(monkeypatch):
     search = delivery.losing_failures
 
-    def giving_up(model, script, session):
-        if model.topology.brokers[script.dest].id == "core-2":
+    def giving_up(script, session, replays):
+        if script._model.topology.brokers[script.dest].id == "core-2":
             raise GaveUp("z3 has given up")
-        return search(model, script, session)
+        return search(script, session, replays)
 
     monkeypatch.setattr(delivery, "losing_failures", giving_up)
     report = momlint.check_text(MESH)

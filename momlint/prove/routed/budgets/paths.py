@@ -29,6 +29,7 @@ from momlint.model.routed.budgets import (
     LengthWitness,
     Measure,
     Server,
+    WitnessedBudgets,
 )
 from momlint.prove.routed.budgets.longest import LongPath, PathSearch, RouteCase
 
@@ -130,20 +131,15 @@ def _add_bound(witness: LengthWitness, budget: Budget, case: RouteCase, start: i
         witness.rows.add((case.limit, start, bound))
 
 
-class LongestPaths(Protocol):
+class LongestPaths(WitnessedBudgets, Protocol):
     """The longest paths of the budgets of a `model`, if brokers may break ties in any way."""
 
-    model: BudgetModel
     #: Whether the witness covers each route and scenario with a proof by cases.
     is_proved_by_cases: bool
 
     @property
     def found(self) -> FoundPaths:
         """Return the longest paths. They include one for each budget that only a tie exceeds."""
-        ...
-
-    def witness(self, solver: LengthChecker) -> LengthWitness:
-        """Return the witness of all budgets."""
         ...
 
 

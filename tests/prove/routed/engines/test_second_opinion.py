@@ -6,14 +6,13 @@ import momlint
 from momlint.model.routed import budgets
 from momlint.model.routed.needs import placed
 from momlint.model.topology.takeover import FailoverTargets
-from momlint.prove.routed import cases, listed_failures
+from momlint.prove.routed import cases, listed_failures, tolerance
 from momlint.prove.routed.budgets import trees
 from momlint.prove.routed.budgets.longest import Choices
 from momlint.prove.routed.graph import engine as stubs
 from momlint.prove.routed.graph import latency
 from momlint.prove.routed.next_hops import build
 from momlint.prove.routed.recovery import colours
-from momlint.rules.routed import failures
 from momlint.solvers.routed import engine, witnesses
 from tests.support.verdicts import verdict_lines
 
@@ -93,7 +92,7 @@ BUGS = {
     ),
     "parallel links never fail together": (
         PARALLEL,
-        (failures, "_failures_of_whole_hops", lambda *_: []),
+        (tolerance, "_failures_of_whole_hops", lambda *_: []),
     ),
     "all leaves are twins": (LEAVES, (trees, "classes_of", lambda _: [0, 1, 2, 2])),
     "budgets need no failures": (LEAVES, (cases.FailureSearch, "stopping", lambda *_: [])),

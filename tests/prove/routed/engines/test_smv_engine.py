@@ -11,6 +11,7 @@ from momlint.model.formulas.systems import SpecFalse, SpecTrue
 from momlint.model.formulas.vocabulary import SpecVocabulary
 from momlint.model.routed.questions import QueryProved, QueryUndecided, Refuted, RoutingQuery
 from momlint.prove.routed.graph.engine import GraphEngine
+from momlint.prove.routed.next_hops.routing import walk
 from momlint.prove.routed.specifications.checking import decide_spec
 from momlint.solvers.nusmv import NusmvTrace
 from momlint.solvers.routed import SmtEngine
@@ -28,7 +29,7 @@ def test_four_engines_and_brute_force(case: Case) -> None:
     overlay = case.overlay
     asked = question("arrive", overlay)
     expected = Oracle(overlay).failing(asked)
-    for engine in (SmvEngine(nusmv()), GraphEngine(), SmtEngine()):
+    for engine in (SmvEngine(walk, nusmv()), GraphEngine(), SmtEngine()):
         verdict = engine.decide(overlay, asked)
         if expected:
             assert isinstance(verdict, Refuted), engine.name
@@ -44,11 +45,11 @@ def test_four_engines_and_brute_force(case: Case) -> None:
         assert isinstance(answer, SpecFalse if failing else SpecTrue)
         if isinstance(answer, SpecFalse):
             assert answer.trace.colour == failing[0]
-            walk, end = Oracle(overlay).walk(failing[0], s, d)
+            path, end = Oracle(overlay).walk(failing[0], s, d)
             # A route to the broker itself is a self-loop, which the trace shows only once.
-            if len(walk) > 1 and walk[-1] == walk[-2]:
-                walk = walk[:-1]
-            assert (list(answer.trace.walk), end != "arrived") == (walk, True)
+            if len(path) > 1 and path[-1] == path[-2]:
+                path = path[:-1]
+            assert (list(answer.trace.walk), end != "arrived") == (path, True)
 
 
 @pytest.mark.slow
@@ -59,7 +60,7 @@ def test_a_part_of_the_pairs_and_colours(case: Case) -> None:
     pairs = list(zip(overlay.pair_source.tolist(), overlay.pair_dest.tolist(), strict=True))[::2]
     colours = range(overlay.colours)[-2:]
     asked = question("arrive", overlay, pairs=pairs, colours=colours)
-    verdict = SmvEngine(nusmv()).decide(overlay, asked)
+    verdict = SmvEngine(walk, nusmv()).decide(overlay, asked)
     failing = verdict.failing.tolist() if isinstance(verdict, Refuted) else []
     assert failing == Oracle(overlay).failing(asked)
     assert isinstance(verdict, QueryProved | Refuted)
@@ -67,7 +68,7 @@ def test_a_part_of_the_pairs_and_colours(case: Case) -> None:
 
 @pytest.mark.slow
 def test_single_broker_and_empty_query() -> None:
-    engine = SmvEngine(nusmv())
+    engine = SmvEngine(walk, nusmv())
     alone = make_overlay(1, [])
     assert isinstance(engine.decide(alone, question("arrive", alone)), QueryProved)
     # A pair with equal source and destination holds trivially, but still runs NuSMV.
@@ -78,28 +79,28 @@ def test_single_broker_and_empty_query() -> None:
 
 def test_failed_end_is_skipped() -> None:
     overlay = make_overlay(2, [(0, 1)], {(1, 0): 1, (0, 1): 0}, colours=[F(), F(brokers=[1])])
-    assert isinstance(SmvEngine(nusmv()).decide(overlay, question("arrive", overlay)), QueryProved)
+    assert isinstance(SmvEngine(walk, nusmv()).decide(overlay, question("arrive", overlay)), QueryProved)
 
 
 def test_other_query_kinds_stay_undecided() -> None:
     overlay = make_overlay(2, [(0, 1)])
     for kind, bound in (("arrive-within", 1), ("connected", None)):
         asked = question(kind, overlay, bound=bound)  # type: ignore[arg-type]
-        verdict = SmvEngine(nusmv()).decide(overlay, asked)
+        verdict = SmvEngine(walk, nusmv()).decide(overlay, asked)
         assert isinstance(verdict, QueryUndecided)
         assert kind in verdict.reason
 
 
 def test_the_deadline() -> None:
     overlay = make_overlay(2, [(0, 1)], {(1, 0): 1})
-    verdict = SmvEngine(nusmv(), timeout=1e-6).decide(overlay, question("arrive", overlay))
+    verdict = SmvEngine(walk, nusmv(), timeout=1e-6).decide(overlay, question("arrive", overlay))
     assert isinstance(verdict, QueryUndecided)
     assert "did not answer within 1e-06 s" in verdict.reason
 
 
 def test_no_program() -> None:
     with pytest.raises(UsageError, match="is not a program"):
-        SmvEngine("/nowhere/NuSMV")
+        SmvEngine(walk, "/nowhere/NuSMV")
 
 
 def test_reading_a_path() -> None:
@@ -117,6 +118,6 @@ def test_reading_a_path() -> None:
 def test_only_the_queried_pair_is_reported() -> None:
     overlay = make_overlay(3, [(0, 1), (1, 2)], {(2, 0): 1})
     asked = RoutingQuery("arrive", np.array([0], np.int32), np.array([2], np.int32), np.array([0], np.int32))
-    verdict = SmvEngine(nusmv()).decide(overlay, asked)
+    verdict = SmvEngine(walk, nusmv()).decide(overlay, asked)
     assert isinstance(verdict, Refuted)
     assert verdict.failing.tolist() == [2 * 3]

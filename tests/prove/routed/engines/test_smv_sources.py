@@ -16,6 +16,7 @@ from momlint.model.routed.tables import moves
 from momlint.model.topology import Topology, load_source
 from momlint.prove.routed.graph.engine import GraphEngine
 from momlint.prove.routed.next_hops.build import build_overlay
+from momlint.prove.routed.next_hops.routing import walk
 from momlint.prove.routed.specifications.checking import decide_spec
 from momlint.prove.routed.specifications.formulas import decide_ltl
 from momlint.solvers.nusmv import CheckedSpec, run
@@ -117,7 +118,7 @@ class TestFiftyBrokers:
         overlay, names = load(f"fifty-brokers/{example}.yaml")
         expected = [Located(0, kind, tuple(names.brokers.index(broker) for broker in brokers))]  # type: ignore[arg-type]
         verdicts = []
-        for engine in (SmvEngine(nusmv()), GraphEngine()):
+        for engine in (SmvEngine(walk, nusmv()), GraphEngine()):
             verdict = engine.decide(overlay, question("arrive", overlay))
             assert isinstance(verdict, Refuted)
             verdicts.append(verdict.failing.tolist())
@@ -137,7 +138,7 @@ class TestFiftyBrokers:
                 if {at, hop} == {a, b}:
                     using.append(d * n + s)
                 at = hop
-        verdict = SmvEngine(nusmv()).decide(broken, question("arrive", broken))
+        verdict = SmvEngine(walk, nusmv()).decide(broken, question("arrive", broken))
         assert isinstance(verdict, Refuted)
         assert verdict.failing.tolist() == sorted(using)
         # The path from 1 to 13 is 1, 16, 17, 13.
@@ -145,7 +146,7 @@ class TestFiftyBrokers:
 
     def test_the_healthy_overlay(self) -> None:
         overlay, names = load("fifty-brokers/topology.yaml")
-        assert isinstance(SmvEngine(nusmv()).decide(overlay, question("arrive", overlay)), QueryProved)
+        assert isinstance(SmvEngine(walk, nusmv()).decide(overlay, question("arrive", overlay)), QueryProved)
         answers = run(nusmv(), render_overlay(overlay, names), traces=False)
         assert all(answer.holds for answer in answers)
 
@@ -156,7 +157,7 @@ class TestTriangle:
         assert overlay.colours == 4
         for literal in (False, True):
             assert all(a.holds for a in run(nusmv(), render_overlay(overlay, names, literal=literal)))
-        assert isinstance(SmvEngine(nusmv()).decide(overlay, question("arrive", overlay)), QueryProved)
+        assert isinstance(SmvEngine(walk, nusmv()).decide(overlay, question("arrive", overlay)), QueryProved)
         assert all(answer.holds for answer in run(nusmv(), render_takeover(names)) if "topic" not in answer.text)
 
     def test_route_over_the_failed_link_is_found(self) -> None:
@@ -169,7 +170,7 @@ class TestTriangle:
             # weather needs 1 → 2 and 1 → 3 only; the wrong cell is for 3 → 1.
             assert all(answer.holds for answer in answers)
         every = question("arrive", overlay, pairs=[(s, d) for s in range(3) for d in range(3) if s != d])
-        verdict = SmvEngine(nusmv()).decide(overlay, every)
+        verdict = SmvEngine(walk, nusmv()).decide(overlay, every)
         assert isinstance(verdict, Refuted)
         colour, dest, source = 2, 0, 2
         assert verdict.failing.tolist() == np.array([(colour * 3 + dest) * 3 + source]).tolist()

@@ -8,8 +8,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from momlint.model.routed import super_paths as module
 from momlint.model.routed.super_paths import super_paths
-from momlint.prove.routed import reductions as module
 from momlint.prove.routed.next_hops.build import build_overlay
 from tests.prove.routed.overlay.samples import SIX_LINKS, SIX_TOPICS, make_topology
 from tests.support.budget import SCALE
