@@ -1,7 +1,7 @@
 """Generate the catalogue of ``broker.xml`` from the ``artemis-server`` jars of several releases, oldest first.
 
 The names and types come from the XML schema. The ranges come from the validators that the broker's parser calls, which
-`javap` shows. `momlint.readers.products.artemis.schema` describes the names.
+`javap` shows. `momlint.readers.products.artemis.validation` describes the names.
 """
 
 from __future__ import annotations

@@ -5,7 +5,7 @@ severity: error
 since: "0.1.0"
 file: nats-server.conf
 reported_by:
-  - readers/products/qpid/network_checks.py
+  - readers/products/qpid/links.py
   - readers/products/refused_links.py
 traits:
   has_bridged_fix: true

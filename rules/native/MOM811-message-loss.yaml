@@ -7,10 +7,9 @@ file: broker.definitions.json
 reported_by:
   - readers/checks/hops/bottlenecks.py
   - readers/checks/hops/sizes.py
-  - readers/products/activemq/reconnects.py
-  - readers/products/artemis/dead_letters.py
-  - readers/products/artemis/federation_chains.py
-  - readers/products/artemis/routing_types.py
+  - readers/products/activemq/connectors.py
+  - readers/products/artemis/dropped_messages.py
+  - readers/products/artemis/links.py
   - readers/products/aws/destinations.py
   - readers/products/aws/judging.py
   - readers/products/aws/losses/fifo.py

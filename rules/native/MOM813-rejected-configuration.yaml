@@ -8,12 +8,11 @@ reported_by:
   - deployments/changes/regressions/refused_files.py
   - readers/formats/kubernetes/admission/refusals.py
   - readers/products/activemq/connectors.py
-  - readers/products/activemq/destinations.py
+  - readers/products/activemq/destination_lists.py
   - readers/products/activemq/settings.py
   - readers/products/artemis/bridges.py
   - readers/products/artemis/config.py
-  - readers/products/artemis/schema.py
-  - readers/products/artemis/settings.py
+  - readers/products/artemis/validation.py
   - readers/products/aws/packaging/reader.py
   - readers/products/catalogues/checking.py
   - readers/products/kafka/mirrors/flows.py

@@ -9,7 +9,7 @@ reported_by:
   - model/topology/resolution/clients.py
   - readers/checks/find_refused_publishers.py
   - readers/checks/find_unreachable_consumers.py
-  - readers/products/activemq/default_ttl.py
+  - readers/products/activemq/links.py
   - readers/products/artemis/diverts.py
   - readers/products/aws/chains.py
   - readers/products/aws/judging.py

@@ -5,8 +5,8 @@ severity: warning
 since: "0.1.0"
 reported_by:
   - readers/checks/find_replicated_routes.py
-  - readers/products/activemq/duplicates.py
-  - readers/products/activemq/virtual.py
+  - readers/products/activemq/links.py
+  - readers/products/activemq/virtual_destinations.py
   - readers/products/nats/accounts.py
   - readers/products/rabbitmq/exchanges/retries.py
   - rules/bridged/durability/standbys.py

@@ -8,10 +8,10 @@ reported_by:
   - readers/products/activemq/connectors.py
   - readers/products/activemq/links.py
   - readers/products/artemis/amqp.py
-  - readers/products/artemis/cluster_settings.py
+  - readers/products/artemis/clusters.py
   - readers/products/artemis/federation.py
-  - readers/products/artemis/linking.py
-  - readers/products/artemis/name_clashes.py
+  - readers/products/artemis/links.py
+  - readers/products/artemis/reader.py
   - readers/products/aws/dead_filters.py
   - readers/products/aws/losses/bucket_events.py
   - readers/products/aws/losses/pollers.py

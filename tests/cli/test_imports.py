@@ -55,7 +55,7 @@ def test_a_stock_image_loads_no_other_reader(tmp_path: Path) -> None:
     loaded = loaded_by_check(tmp_path)
     assert "momlint.readers.products.mqtt.mosquitto" in loaded
     assert loaded.isdisjoint(
-        {"momlint.readers.products.rabbitmq.launch", "momlint.readers.products.qpid.launching", "numpy"}
+        {"momlint.readers.products.rabbitmq.launch", "momlint.readers.products.qpid.launch", "numpy"}
     )
 
 

@@ -12,7 +12,7 @@ from momlint.model.network.locations import At
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.settings import add_text, refuse, report_unread
-from momlint.readers.products.template_filling import FilledTemplate, report_gap, reveal
+from momlint.readers.products.templates import FilledTemplate, report_gap, reveal
 from momlint.source.special_spaces import special_space_advice
 from momlint.source.template_variables import expand, unknown_names
 

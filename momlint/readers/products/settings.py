@@ -11,7 +11,7 @@ from momlint.model.network.addresses import Address, read_address
 from momlint.model.network.locations import At
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.context import ReaderContext
-from momlint.readers.products.template_filling import hide, reveal
+from momlint.readers.products.templates import hide, reveal
 from momlint.readers.products.text import read_text, wide_encoding_problems
 from momlint.source.files import File
 from momlint.source.template_variables import expand, unknown_names

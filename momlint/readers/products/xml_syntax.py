@@ -13,7 +13,7 @@ from xml.parsers import expat
 from momlint.base.phrasing import phrase
 from momlint.model.network.locations import At, Token
 from momlint.readers.products.builder import BrokerBuilder
-from momlint.readers.products.template_masking import RENDER, mask_template
+from momlint.readers.products.templates import RENDER, mask_template
 from momlint.source.template_variables import PLACEHOLDER
 
 #: Matches ``name="orders"`` after whitespace. Group 1 holds the name, and group 2 or 3 the value without its quotes.

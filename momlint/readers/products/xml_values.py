@@ -12,7 +12,7 @@ from momlint.model.network.locations import At, Token
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.java_placeholders import fill
-from momlint.readers.products.template_masking import RENDER
+from momlint.readers.products.templates import RENDER
 from momlint.readers.products.text import optional_file, read_text
 from momlint.readers.products.xml_syntax import XmlElement, read_xml
 from momlint.source.files import File

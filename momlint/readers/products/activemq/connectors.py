@@ -1,4 +1,10 @@
-"""Reads a ``networkConnector`` element."""
+"""Reads a ``networkConnector`` element.
+
+Reports a network connector whose ``failover:`` list reconnects by itself (MOM811). Confirmed on ActiveMQ 5.17.2.
+
+The connector does not notice the new connection, so it never builds its bridge again. That also happens after a restart
+of the only remote broker. ``masterslave:`` always leaves the reconnection to the connector.
+"""
 
 from __future__ import annotations
 
@@ -7,16 +13,16 @@ from collections.abc import Iterator
 from typing import Final
 
 from momlint.base.phrasing import phrase
+from momlint.findings import Severity
 from momlint.model.network.addresses import Address, read_address
 from momlint.model.network.locations import At, Token
 from momlint.readers.products.activemq.config import ActiveMqConfig, attribute
-from momlint.readers.products.activemq.destinations import read_lists
-from momlint.readers.products.activemq.logins import read_credentials
+from momlint.readers.products.activemq.destination_lists import read_lists
 from momlint.readers.products.activemq.model import NetworkConnector
-from momlint.readers.products.activemq.multicast import group_of
-from momlint.readers.products.activemq.reconnects import reconnects_of
+from momlint.readers.products.activemq.security import read_credentials
 from momlint.readers.products.activemq.settings import check_connector
-from momlint.readers.products.activemq.uris import scheme_of, split_uri
+from momlint.readers.products.activemq.uris import group_of, scheme_of, split_uri
+from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.xml_syntax import XmlElement
 from momlint.source.template_variables import unknown_names
 
@@ -24,6 +30,8 @@ DECLARE_PEERS: Final = "list the brokers in a `static:(…)` URI, or declare the
 #: URI schemes that discover brokers at run time.
 _DISCOVERIES: Final = ("multicast", "zeroconf", "discovery", "rendezvous", "http", "https", "ldap", "peer", "fanout")
 _TTLS: Final = ("messageTTL", "consumerTTL")
+
+_UNLIMITED: Final = "-1"
 
 
 def read_connector(config: ActiveMqConfig, element: XmlElement, node: str) -> NetworkConnector | None:
@@ -152,3 +160,34 @@ def _remote(config: ActiveMqConfig, part: Token, uri: Token) -> list[Address]:
             label="no address",
         )
     return addresses
+
+
+def reconnects_of(part: Token, uri: Token) -> str | None:
+    """Return the ``maxReconnectAttempts`` of a ``failover:`` list in `uri`, unless it is 0 or unknown."""
+    if scheme_of(part.text) != "failover":
+        return None
+    # The outer URI passes on only the options that start with `discovered.`.
+    for prefix, written in (("discovered.", uri), ("", part)):
+        for option in written.text.rpartition(")")[2].rpartition("?")[2].split("&"):
+            key, _, value = option.strip().partition("=")
+            if unknown_names(key):
+                return None
+            if key == f"{prefix}maxReconnectAttempts":
+                return None if value == "0" or unknown_names(value) else value
+    return _UNLIMITED
+
+
+def check_reconnects(broker: BrokerBuilder, connector: NetworkConnector, *, has_failures: bool) -> None:
+    """Report the connector. `has_failures` is true if a topology file declares failures.
+
+    A limited number of attempts is only a warning, because the connector recovers from an outage that outlasts them.
+    """
+    if connector.reconnects:
+        broker.report(
+            "MOM811",
+            connector.at,
+            phrase("bridge-not-rebuilt"),
+            "write `failover:(…)?maxReconnectAttempts=0`, so that the connector itself reconnects",
+            label="stops after a lost connection",
+            severity=Severity.ERROR if has_failures and _UNLIMITED in connector.reconnects else None,
+        )

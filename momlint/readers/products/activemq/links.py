@@ -2,38 +2,59 @@
 
 A `Bridge` is one direction of a connector to one remote broker. A `NodeId` is a file's id and the key of a broker in
 that file. An external broker has an empty id.
+
+Warns if the default TTL of 1 stops messages between two brokers of a connected network.
+
+Finds the connectors that send a topic to the same broker more than once.
+
+Each network subscription receives its own copy. A broker merges the subscriptions that it creates for one remote
+subscriber, but not those for static destinations.
 """
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from itertools import islice, product
 
 from momlint.base.labels import reserve
 from momlint.base.phrasing import listed, phrase
+from momlint.findings import Severity
 from momlint.model.facts.choices import ChoiceCause
 from momlint.model.network.addresses import Address
 from momlint.model.network.broker import Broker
 from momlint.model.network.locations import At
 from momlint.model.network.model import AnyOf, End, NodeId, Route
 from momlint.model.network.peers import Linked, Peers
+from momlint.model.network.queues import QueueRoute, QueueRoutes
 from momlint.model.network.replicas import replicas_at
-from momlint.model.network.topics import EVERYTHING, Words, literal
+from momlint.model.network.topics import EVERYTHING, TooMany, Words, example, literal
 from momlint.readers.products.activemq.attachments import ClientAttachments
-from momlint.readers.products.activemq.audit import is_audited
-from momlint.readers.products.activemq.connectors import DECLARE_PEERS
-from momlint.readers.products.activemq.default_ttl import check_default_ttl
-from momlint.readers.products.activemq.duplicates import check_duplicates
-from momlint.readers.products.activemq.model import Bridge, NetworkConnector, pattern_of, settings_of
-from momlint.readers.products.activemq.permissions import allows
-from momlint.readers.products.activemq.reconnects import check_reconnects
-from momlint.readers.products.activemq.topic_links import ALSO_QUEUES, topic_links
+from momlint.readers.products.activemq.connectors import DECLARE_PEERS, check_reconnects
+from momlint.readers.products.activemq.model import (
+    KINDS,
+    Bridge,
+    NetworkConnector,
+    common_name,
+    pattern_of,
+    patterns,
+    settings_of,
+)
+from momlint.readers.products.activemq.security import allows_connector
+from momlint.readers.products.activemq.topic_links import ALSO_QUEUES, is_audited, topic_links
 from momlint.readers.products.activemq.transports import connections_of
-from momlint.readers.products.activemq.virtual import check_forwards
+from momlint.readers.products.activemq.virtual_destinations import check_forwards
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.discovery import Discovery
 from momlint.readers.products.linker import Linker
 from momlint.readers.products.xml_values import DECLARE_LINKS
 from momlint.source.gaps import Effect, is_unread
+
+#: The number of destination names of each kind that are tried.
+_MAX_NAMES = 32
+
+_SEPARATE = "give the two connectors topics that do not overlap"
 
 
 def link(members: Sequence[Broker], peers: Peers) -> Linked:
@@ -155,7 +176,9 @@ class _Network:
             for bridge in bridges
             for end in (bridge.source, bridge.target)
             if end in plugins
-            and not allows(plugins[end], bridge.connector, is_local=end == (bridge.owner.id, bridge.connector.node))
+            and not allows_connector(
+                plugins[end], bridge.connector, is_local=end == (bridge.owner.id, bridge.connector.node)
+            )
         }
 
     def settled(self, broker: BrokerBuilder, route: Route) -> Route | None:
@@ -239,3 +262,134 @@ class _Network:
             label="forwards nothing on demand",
             related=(receiver.related(disabled, "advisory messages are disabled here"),),
         )
+
+
+def check_default_ttl(bridges: Sequence[Bridge], linker: Linker) -> None:
+    """Report the first pair of brokers that would exchange a destination if the default TTLs were unlimited."""
+    bridges = [bridge for bridge in bridges if bridge.source.broker and bridge.target.broker]
+    if not any(bridge.connector.defaults for bridge in bridges):
+        return
+    standbys = _standbys(bridges)
+    for kind in KINDS:
+        for name in islice(_names(bridges, kind), _MAX_NAMES):
+            carrying = [(bridge, route) for bridge in bridges if (route := bridge.route(kind, name))]
+            actual = QueueRoutes(route for _, route in carrying)
+            raised = QueueRoutes(_without_default_ttls(bridge, route) for bridge, route in carrying)
+            for start in actual.leaving:
+                reached = {*actual.paths(start), *standbys[start]}
+                blocked_paths = (path for end, path in raised.paths(start).items() if end not in reached)
+                if path := next(blocked_paths, None):
+                    _report(path, kind, name, linker)
+                    return
+
+
+def _standbys(bridges: Sequence[Bridge]) -> dict[NodeId, set[NodeId]]:
+    """Return the brokers that share a failover list with each broker. They never run at the same time."""
+    standbys: dict[NodeId, set[NodeId]] = defaultdict(set)
+    group: set[NodeId] = set()
+    for bridge in bridges:
+        if bridge.source != (bridge.owner.id, bridge.connector.node):
+            continue  # The reverse direction of a duplex connector.
+        group = {bridge.target, *(group if bridge.is_standby else ())}
+        for member in group:
+            standbys[member] |= group
+    return standbys
+
+
+def _names(bridges: Sequence[Bridge], kind: str) -> Iterator[Words]:
+    """Yield a destination name for each different pattern."""
+    groups = ((pattern, tuple(bridge.excluded(kind))) for bridge in bridges for pattern in bridge.included(kind))
+    for pattern, excluded in dict.fromkeys(groups):
+        with suppress(TooMany):  # This warning is advice, and no proof depends on it.
+            if name := example(pattern, excluded):
+                yield name
+
+
+def _without_default_ttls(bridge: Bridge, route: QueueRoute) -> QueueRoute:
+    defaults = bridge.connector.defaults
+    return route._replace(
+        max_hops=None if "messageTTL" in defaults else route.max_hops,
+        demand_hops=None if "consumerTTL" in defaults else route.demand_hops,
+    )
+
+
+def _report(path: Sequence[QueueRoute], kind: str, name: Words, linker: Linker) -> None:
+    names = [linker.peers.name(*path[0].source), *(linker.peers.name(*hop.target) for hop in path)]
+    route = next((hop for hop in path[1:] if hop.max_hops is None), None)
+    route = route or next(hop for hop in path if hop.demand_hops is None)
+    message = phrase("default-ttl", kind=kind, name=".".join(name), source=names[0], target=names[-1], hops=len(path))
+    help_ = (
+        f'set `networkTTL="{len(path)}"` on each connector of {" → ".join(names)} and check again for duplicates; '
+        'if the separation is intended, set `networkTTL="1"`'
+    )
+    linker.by_id[route.owner].report("MOM803", route.at, message, help_, label="default TTL", severity=Severity.WARNING)
+
+
+def check_duplicates(bridges: Sequence[Bridge], linker: Linker, *, has_subscriptions: bool) -> None:
+    """Report MOM804 at most once for each connector. The topic engine counts the copies for declared subscriptions."""
+    parallel: dict[tuple[NodeId, NodeId], list[Bridge]] = defaultdict(list)
+    reported: set[tuple[str, At]] = set()
+    for bridge in bridges:
+        if bridge.is_standby or bridge.connector.lists["topic"].is_empty:
+            continue
+        earlier, key = parallel[bridge.source, bridge.target], (bridge.owner.id, bridge.connector.at)
+        try:
+            if key not in reported and (
+                _check_parallel(bridge, earlier, linker) or _check_conduit(bridge, has_subscriptions)
+            ):
+                reported.add(key)
+        except TooMany:
+            message = phrase("parallel-connector")
+            bridge.owner.incomplete(bridge.connector.at, message, _SEPARATE)
+        earlier.append(bridge)
+
+
+def _subscriptions(bridge: Bridge) -> Iterator[tuple[list[Words], bool]]:
+    """Yield groups of topics, each with whether the broker merges its subscriptions with those of other bridges."""
+    lists = bridge.connector.lists["topic"]
+    yield patterns(lists.static), False
+    if bridge.sees_demand:
+        yield patterns(lists.dynamic), bridge.connector.suppresses_duplicates
+
+
+def _check_parallel(bridge: Bridge, earlier: Sequence[Bridge], linker: Linker) -> bool:
+    """Report a bridge that duplicates a topic of an `earlier` one between the same brokers. Return whether it does."""
+    for other in earlier:
+        if other.connector is bridge.connector:
+            continue
+        excluded = [*bridge.excluded("topic"), *other.excluded("topic")]
+        for (topics, merged), (other_topics, also_merged) in product(_subscriptions(bridge), _subscriptions(other)):
+            if not (merged and also_merged) and (name := common_name(topics, other_topics, excluded)):
+                source, target = (
+                    linker.peers.name(*end) if end.broker else end.key for end in (bridge.source, bridge.target)
+                )
+                bridge.owner.report(
+                    "MOM804",
+                    bridge.connector.at,
+                    phrase("parallel-connectors-duplicate", topic=".".join(name), source=source, target=target),
+                    f"{_SEPARATE}; ActiveMQ merges only dynamic topics, and only with "
+                    "`suppressDuplicateTopicSubscriptions`",
+                    label="the second copy",
+                    related=(other.owner.related(other.connector.at, "the first copy"),),
+                )
+                return True
+    return False
+
+
+def _check_conduit(bridge: Bridge, has_subscriptions: bool) -> bool:
+    """Report ``conduitSubscriptions="false"`` if it duplicates a topic, and return whether it does."""
+    at, lists = bridge.connector.no_conduit, bridge.connector.lists["topic"]
+    if at is None or not bridge.sees_demand:
+        return False
+    dynamic = patterns(lists.dynamic)
+    name = common_name(patterns(lists.static) if has_subscriptions else dynamic, dynamic, bridge.excluded("topic"))
+    if name:
+        bridge.owner.report(
+            "MOM804",
+            at,
+            phrase("copy-per-subscription", topic=".".join(name)),
+            'use two connectors: one for queues with `conduitSubscriptions="false"`, which excludes all topics, and '
+            "one for topics without that setting",
+            label="one copy per subscription",
+        )
+    return bool(name)

@@ -1,7 +1,11 @@
-"""Reads the brokers, listeners and network connectors of ActiveMQ Classic's ``activemq.xml``."""
+"""Reads the brokers, listeners and network connectors of ActiveMQ Classic's ``activemq.xml``.
+
+Loads the Spring context of an ActiveMQ broker: imports, property files and beans that momlint does not model.
+"""
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from typing import Final
 
@@ -12,29 +16,45 @@ from momlint.model.network.locations import TOP, Token
 from momlint.model.network.model import ClientId, End, Node
 from momlint.model.network.users import UserList
 from momlint.readers.formats.containers import Container
-from momlint.readers.products.activemq.audit import read_audits
 from momlint.readers.products.activemq.config import ActiveMqConfig, attribute
 from momlint.readers.products.activemq.connectors import DECLARE_PEERS, read_connector
 from momlint.readers.products.activemq.forwards import read_forwards
 from momlint.readers.products.activemq.image import has_own_store, has_remote_store, store_prerequisites
-from momlint.readers.products.activemq.logins import read_users
 from momlint.readers.products.activemq.model import NetworkConnector
-from momlint.readers.products.activemq.multicast import group_of
-from momlint.readers.products.activemq.permissions import read_authorisation
 from momlint.readers.products.activemq.persistence import declared_queues, read_journal
+from momlint.readers.products.activemq.security import read_authorisation, read_users
 from momlint.readers.products.activemq.settings import check_names, unmodelled
-from momlint.readers.products.activemq.spring import load_context
-from momlint.readers.products.activemq.topic_links import topic_links
+from momlint.readers.products.activemq.topic_links import read_audits, topic_links
 from momlint.readers.products.activemq.transports import has_certificate, read_listener
-from momlint.readers.products.activemq.uris import scheme_of
+from momlint.readers.products.activemq.uris import group_of, scheme_of
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.context import ReaderContext
+from momlint.readers.products.properties_syntax import property_values
 from momlint.readers.products.xml_syntax import XmlElement
+from momlint.readers.products.xml_values import XmlConfig
 from momlint.source.files import File
 from momlint.source.template_variables import unknown_names
 
 #: The default `brokerName`.
 UNNAMED: Final = "localhost"
+
+#: The stock imports that set up the web console.
+_CONSOLE: Final = re.compile(r"(?:^|[/:])(?:jetty|webconsole)[\w-]*\.xml$")
+_SECTIONS: Final = frozenset(
+    (
+        *("beans", "broker", "networkConnectors", "networkConnector", "transportConnectors", "destinationInterceptors"),
+        *("excludedDestinations", "staticallyIncludedDestinations", "dynamicallyIncludedDestinations"),
+    )
+)
+#: Elements that connect to other systems.
+_UNMODELLED: Final = {
+    "camelContext": "Camel routes",
+    "camelRoutesBrokerPlugin": "Camel routes",
+    "jmsQueueConnector": "JMS bridges",
+    "jmsTopicConnector": "JMS bridges",
+    "proxyConnector": "proxy connectors",
+}
+_FORWARDING_CLASS: Final = re.compile(r"org\.apache\.activemq\.network\.|CamelContext|CamelRoutesBrokerPlugin")
 
 
 def read(file: File, context: ReaderContext, container: Container | None = None) -> BrokerBuilder:
@@ -172,3 +192,38 @@ def _add_connector(config: ActiveMqConfig, connector: NetworkConnector, broker_n
                     advice=advice,
                 )
             )
+
+
+def load_context(config: XmlConfig, file: File) -> XmlElement:
+    """Return the elements of a file and its imports, with placeholders filled."""
+    root = config.load(file)
+    properties: dict[str, str] = {}
+    for element in root.walk():
+        path = element.attributes.get({"import": "resource", "include": "href"}.get(element.name, ""))
+        if path is not None and not _CONSOLE.search(path.text):
+            config.include(element, path)
+        bean = element.attribute("class").text
+        if element.name in _UNMODELLED:
+            config.incomplete(element.at, phrase("feature-not-checked", what=_UNMODELLED[element.name]))
+        elif _FORWARDING_CLASS.search(bean):
+            config.incomplete(element.at, phrase("spring-beans"))
+        elif element.name == "property-placeholder" or bean.endswith("PlaceholderConfigurer"):
+            properties.update(_properties(config, element))
+    config.fill(root, {**properties, **config.context.variables}, _SECTIONS)
+    return root
+
+
+def _properties(config: XmlConfig, configurer: XmlElement) -> Iterator[tuple[str, str]]:
+    """Yield a placeholder configurer's values. A missing file matters only where a placeholder stays unfilled."""
+    for prop in configurer.all("prop"):
+        if "key" in prop.attributes:
+            yield prop.attributes["key"].text, "" if prop.text is None else prop.text.text
+    locations = [configurer.attributes.get("location")]
+    for child in configurer.children:
+        if child.attribute("name").text in ("location", "locations"):
+            locations += [child.attributes.get("value"), *(value.text for value in child.all("value"))]
+    for location in filter(None, locations):
+        for path in location.text.split(","):
+            file = config.resource(Token(path, location.at))
+            if file is not None:
+                yield from property_values(file).items()

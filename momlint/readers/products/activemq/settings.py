@@ -12,7 +12,7 @@ from momlint.findings import Fix
 from momlint.model.network.locations import At
 from momlint.readers.products.activemq import ACTIVEMQ
 from momlint.readers.products.activemq.config import ActiveMqConfig, attribute
-from momlint.readers.products.activemq.destinations import LISTS
+from momlint.readers.products.activemq.destination_lists import LISTS
 from momlint.readers.products.support import support_of
 from momlint.readers.products.xml_syntax import XmlElement
 from momlint.source.template_variables import unknown_names

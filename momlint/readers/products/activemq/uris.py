@@ -1,12 +1,19 @@
-"""Splits ActiveMQ's composite URIs, such as ``static:(tcp://a:61616,tcp://b:61616)``, and keeps their locations."""
+"""Identifies the multicast group in a discovery URI.
+
+Splits ActiveMQ's composite URIs, such as ``static:(tcp://a:61616,tcp://b:61616)``, and keeps their locations.
+"""
 
 from __future__ import annotations
 
 import re
 from typing import Final
 
+from momlint.model.network.addresses import Address, read_address
 from momlint.model.network.locations import At, Token
 from momlint.model.network.protocols import Protocol
+from momlint.source.template_variables import unknown_names
+
+_DEFAULT_HOST, _DEFAULT_PORT = "239.255.2.3", 6155
 
 #: The start of a URI after a comma: a scheme such as ``tcp://`` or ``failover:(``, or a placeholder such as
 #: ``${peer}``.
@@ -19,6 +26,16 @@ _PROTOCOLS: Final[dict[str, Protocol]] = {
     "mqtt": "mqtt",
     **dict.fromkeys(("tcp", "nio", "ssl", "stomp", "default"), "other"),
 }
+
+
+def group_of(uri: Token) -> Address | None:
+    """Return an address whose host identifies the group. Return None for another scheme or an unknown group."""
+    if scheme_of(uri.text.strip()) != "multicast" or unknown_names(uri.text):
+        return None
+    address = read_address(uri.text, uri.at)
+    name = re.search(r"[?&]group=([^&\s]*)", uri.text)
+    host = _DEFAULT_HOST if address.host == "default" else address.host
+    return address._replace(host=f"{host}:{address.port or _DEFAULT_PORT}/{name[1] if name else 'default'}")
 
 
 def scheme_of(text: str) -> str:

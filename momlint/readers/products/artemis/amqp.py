@@ -4,7 +4,7 @@ A setting becomes a gap if momlint cannot follow it between two Artemis brokers.
 
 Only federation counts hops. Bridges, senders and receivers have no loop prevention, which makes their routes
 `unguarded`. They can also connect to another product, so each is recorded as an `AmqpPolicy` too. Once all brokers are
-known, `momlint.readers.products.artemis.transfers` uses that record if the remote broker is not Artemis.
+known, `momlint.readers.products.artemis.other_products` uses that record if the remote broker is not Artemis.
 """
 
 from __future__ import annotations
@@ -13,14 +13,13 @@ from momlint.base.phrasing import phrase
 from momlint.model.facts.durability import Durability, worst
 from momlint.model.network.locations import Token
 from momlint.model.network.model import End, Filter, Route
-from momlint.readers.products.artemis.cluster_settings import read_prefixes
+from momlint.readers.products.artemis.clusters import read_prefixes
 from momlint.readers.products.artemis.config import ArtemisConfig, undeclared_note
 from momlint.readers.products.artemis.durability import address_durability, durable_flag, reconnection
-from momlint.readers.products.artemis.filters import route_filters
-from momlint.readers.products.artemis.logins import attribute_login
 from momlint.readers.products.artemis.model import BY_AMQP, AmqpPolicy
+from momlint.readers.products.artemis.policies import matched, read_queue_policy, route_filters
 from momlint.readers.products.artemis.prefixes import AddressSet
-from momlint.readers.products.artemis.queues import matched, read_queue_policy
+from momlint.readers.products.artemis.security import attribute_login
 from momlint.readers.products.artemis.transports import add_amqp_connections
 from momlint.readers.products.xml_syntax import XmlElement
 from momlint.source.template_variables import unknown_names

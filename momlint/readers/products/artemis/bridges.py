@@ -7,11 +7,11 @@ from momlint.model.facts.durability import worst
 from momlint.model.network.choices import queue_consumer
 from momlint.model.network.locations import Token
 from momlint.model.network.model import End, Filter, Route
+from momlint.readers.products.artemis.brokers import ArtemisBrokers
 from momlint.readers.products.artemis.config import ArtemisConfig, undeclared_note
+from momlint.readers.products.artemis.dropped_messages import read_routing_type
 from momlint.readers.products.artemis.durability import queue_durability, reconnection
-from momlint.readers.products.artemis.ends import ArtemisBrokers
-from momlint.readers.products.artemis.logins import bridge_login
-from momlint.readers.products.artemis.routing_types import read_routing_type
+from momlint.readers.products.artemis.security import bridge_login
 from momlint.readers.products.artemis.transports import add_core_connections
 from momlint.readers.products.xml_syntax import XmlElement
 

@@ -1,4 +1,7 @@
-"""Holds the declarations that Artemis links refer to, and converts the values that every kind of link has."""
+"""Holds the declarations that Artemis links refer to, and converts the values that every kind of link has.
+
+Recognises the plugins and transformers that ship with Artemis and cannot change where a message goes.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +15,6 @@ from momlint.model.network.addresses import Address
 from momlint.model.network.locations import TOP, At, Token
 from momlint.model.network.model import End, Route
 from momlint.readers.formats.containers import Container
-from momlint.readers.products.artemis.extensions import only_adds_headers
 from momlint.readers.products.artemis.image import is_stock
 from momlint.readers.products.artemis.model import DISCOVERY, AddressFilters, ArtemisServer, MessageSelector, Wildcards
 from momlint.readers.products.artemis.uris import parse_uri
@@ -32,6 +34,15 @@ SELECTOR_NOTE: Final = (
     phrase("message-filter"),
     "momlint checks addresses only; make sure that the filter does not let messages loop",
 )
+
+_PACKAGE: Final = "org.apache.activemq.artemis.core.server"
+#: The fourth plugin that Artemis ships, `BrokerMessageAuthorizationPlugin`, withholds messages from consumers.
+_OBSERVERS: Final = frozenset(
+    f"{_PACKAGE}.plugin.impl.{name}Plugin"
+    for name in ("LoggingActiveMQServer", "NotificationActiveMQServer", "ConnectionPeriodicExpiry")
+)
+#: The broker's own message properties, which include hop counts, routing types and duplicate ids.
+_RESERVED: Final = re.compile(r"(?i)_*(?:AMQ|HQ)|x-opt-|JMS_AMQP")
 
 
 def undeclared_note(queue: Token) -> tuple[At, str, str]:
@@ -321,3 +332,20 @@ class ArtemisConfig(XmlConfig):
         for name, at in (*attributes, *((child.name, child.at) for child in element.children)):
             if support_of("artemis").find(section, name) is None:
                 self.unknown_setting(name, at, what)
+
+
+def is_observer(plugin: XmlElement) -> bool:
+    """Return whether a plugin leaves messages alone. Broker properties add ``.class`` to its name."""
+    name = plugin.attributes.get("class-name")
+    return name is not None and name.text.strip().removesuffix(".class") in _OBSERVERS
+
+
+def only_adds_headers(transformer: XmlElement) -> bool:
+    """Return whether a transformer only sets application properties."""
+    name = transformer.value("class-name") or transformer.text
+    settings = [child.attributes.get("key") for child in transformer.children if child.name != "class-name"]
+    return (
+        name is not None
+        and name.text == f"{_PACKAGE}.transformer.AddHeadersTransformer"
+        and all(key and not _RESERVED.match(key.text) and not unknown_names(key.text) for key in settings)
+    )

@@ -13,10 +13,10 @@ from momlint.model.facts.durability import KEPT
 from momlint.model.network.locations import Token
 from momlint.model.network.model import End, Filter, Node, Route
 from momlint.model.network.topics import has_wildcard
+from momlint.readers.products.artemis.brokers import ArtemisBrokers, blocked, filter_for
 from momlint.readers.products.artemis.config import ArtemisConfig
-from momlint.readers.products.artemis.ends import ArtemisBrokers, blocked, filter_for
+from momlint.readers.products.artemis.dropped_messages import read_routing_type
 from momlint.readers.products.artemis.model import BY_CLUSTER, DIVERTS, ArtemisServer, Divert, is_match
-from momlint.readers.products.artemis.routing_types import read_routing_type
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.xml_syntax import XmlElement
 from momlint.source.gaps import Effect

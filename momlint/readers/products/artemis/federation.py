@@ -12,10 +12,9 @@ from momlint.model.network.model import End, Route
 from momlint.model.network.topics import TooMany
 from momlint.readers.products.artemis.config import ArtemisConfig
 from momlint.readers.products.artemis.durability import federation_durability
-from momlint.readers.products.artemis.filters import route_filters
-from momlint.readers.products.artemis.logins import stream_login
 from momlint.readers.products.artemis.model import BY_ADDRESS, AddressFilters
-from momlint.readers.products.artemis.queues import read_queue_policy
+from momlint.readers.products.artemis.policies import read_queue_policy, route_filters
+from momlint.readers.products.artemis.security import stream_login
 from momlint.readers.products.artemis.transports import add_core_connections
 from momlint.readers.products.refused_links import report_missing
 from momlint.readers.products.xml_syntax import XmlElement

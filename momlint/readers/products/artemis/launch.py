@@ -2,6 +2,10 @@
 
 The ``broker.xml`` is a mounted file, the variable ``BROKER_XML``, or the file that the image creates on its first
 start. Files of broker properties, and then ``-Dbrokerconfig.`` system properties, are applied on top of it.
+
+Describes the instance that an image creates from its environment on its first start.
+
+Finds the instance folder that a container runs, and reports changes to it that are not read.
 """
 
 from __future__ import annotations
@@ -12,20 +16,23 @@ from typing import Final
 
 from momlint.base.phrasing import phrase
 from momlint.model.facts.choices import Isolation
+from momlint.model.network.clusters import location_of
+from momlint.readers.formats.commands import commands_of
 from momlint.readers.formats.containers import Container
 from momlint.readers.products.artemis import ARTEMIS, OUTLINE, is_properties
-from momlint.readers.products.artemis.create_options import CLUSTERED
+from momlint.readers.products.artemis.create_command import CLUSTERED, CreateOptions, artemis_instance, outline
 from momlint.readers.products.artemis.image import has_own_store, is_stock, loading_prerequisite
-from momlint.readers.products.artemis.image_cluster import created_config, stock_journal
-from momlint.readers.products.artemis.instance import instance_configs, report_replacements
 from momlint.readers.products.artemis.model import ArtemisServer
+from momlint.readers.products.artemis.persistence import created_journal
 from momlint.readers.products.artemis.reader import read_layers
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.container_files import may_share_volume
 from momlint.readers.products.context import ReaderContext
+from momlint.readers.products.journals import Journal
 from momlint.readers.products.script_launch import LaunchSignature, ScriptLaunch
 from momlint.source.files import File
 from momlint.source.generated import TextBuilder, embedded
+from momlint.source.origin import Sourced
 from momlint.source.template_variables import unknown_names
 from momlint.source.values import Scalar
 
@@ -51,6 +58,10 @@ _ROUTING: Final = re.compile(
 #: The ports of the acceptors that ``artemis create`` writes, and the arguments that may change them.
 _STOCK_PORTS: Final = (61616, 5672, 61613, 5445, 1883)
 _PORT_ARGUMENT: Final = re.compile(r"port\b|acceptor|--etc\b|\$")
+
+#: The images whose start script reads ``AMQ_CLUSTERED``, and those of them that replace UDP discovery with JGroups.
+_AMQ_IMAGE: Final = re.compile("amq-broker|artemis-broker|arkmq-org-broker")
+_JGROUPS_IMAGE: Final = re.compile("amq-broker|-kubernetes")
 
 
 def launch(container: Container, context: ReaderContext) -> BrokerBuilder | None:
@@ -166,3 +177,81 @@ def _report_unread(startup: ScriptLaunch, broker: BrokerBuilder, *, has_cluster:
         # Unread XML and routing properties may add links. A cluster switch counts only if no `broker.xml` was read.
         if is_unread or _ROUTING.search(value.value) or (not has_cluster and is_clustered):
             startup.gap(value, phrase("generated-connections"))
+
+
+def created_config(startup: ScriptLaunch) -> Sourced | None:
+    """Return the ``broker.xml`` that a container without one creates, or None if it has no cluster."""
+    extra, switch = startup.variable("EXTRA_ARGS", "AMQ_EXTRA_ARGS"), startup.variable("AMQ_CLUSTERED")
+    if switch is None or switch.value != "true" or not _AMQ_IMAGE.search(startup.image):
+        if extra and CLUSTERED.search(extra.value):
+            return _create(startup, extra, extra.value)
+        return None
+    if not _JGROUPS_IMAGE.search(startup.image):
+        return _create(startup, extra or switch, f"--clustered {extra.value if extra else ''}")
+    names = map(startup.variable, ("APPLICATION_NAME", "PING_SVC_NAME", "OPENSHIFT_DNS_PING_SERVICE_NAME"))
+    channel = f"<jgroups-channel>{'-'.join(name.value for name in names if name) or 'ping'}</jgroups-channel>"
+    config = _create(startup, switch, "--clustered --max-hops 1")
+    return config._replace(value=config.value.replace("</group-port>", f"</group-port>{channel}"))
+
+
+def stock_journal(startup: ScriptLaunch, broker: BrokerBuilder) -> Journal:
+    """Return the journal of a container that has neither a configuration nor a cluster."""
+    extra, data = startup.variable("EXTRA_ARGS", "AMQ_EXTRA_ARGS"), startup.variable("AMQ_DATA_DIR")
+    words = _words(extra.value if extra else "")
+    options, at = CreateOptions(words), broker.at(extra or startup.container.service)
+    has_unknown_words = any(unknown_names(words[index]) for index in options.operands)
+    if has_unknown_words or not (broker.is_fully_read and startup.container.is_environment_known):
+        return Journal(location_of(broker, at))
+    if data is not None and _AMQ_IMAGE.search(startup.image):
+        options.values.setdefault("data", data.value)
+    return created_journal(broker, options, startup.container, at)
+
+
+def _words(arguments: str) -> list[str]:
+    return re.sub("[\"']", "", arguments).split()
+
+
+def _create(startup: ScriptLaunch, at: Sourced, arguments: str) -> Sourced:
+    words = _words(arguments)
+    options = CreateOptions(words)
+    is_unknown = options.is_unsupported or any(unknown_names(words[index]) for index in options.operands)
+    if is_unknown or "apache/" not in startup.container.repository:
+        options.values.setdefault("host", "${BROKER_IP}")  # Only Apache's start script passes no `--host`.
+    if is_unknown:
+        startup.gap(at, phrase("create-options"))
+    return at._replace(value="\n".join(line.text for line in outline(options, startup.context.version)))
+
+
+def instance_configs(startup: ScriptLaunch) -> list[str]:
+    """Return the path of ``broker.xml`` for each instance that the container starts and whose files are known."""
+    container = startup.container
+    commands = ([word.value for word in words] for words in commands_of(container))
+    folders = dict.fromkeys(filter(None, map(artemis_instance, commands)))
+    paths = [posixpath.normpath(f"{folder}/etc/broker.xml") for folder in folders]
+    paths = [path for path in paths if path in container.edited or startup.optional(path)]
+    files = {path: startup.optional(path) for path in paths}
+    if len({file.name if file else path for path, file in files.items()}) > 1:
+        message = phrase("several-instances")
+        startup.gap(container.service, message, "to check the others, list each `broker.xml` in a topology file")
+    return paths
+
+
+def report_replacements(startup: ScriptLaunch) -> None:
+    """Report what could replace or extend a generated ``broker.xml``."""
+    container = startup.container
+    for folder in (posixpath.dirname(path) for path in container.paths if path.endswith("/etc/broker.xml")):
+        files = r"[^/]*[*$][^/]*|bootstrap\.xml|broker\.properties"
+        for path, writer in container.edited.items():
+            if re.fullmatch(rf"{re.escape(posixpath.dirname(folder))}(?:/etc)?(?:/(?:{files}))?", path):
+                startup.gap(writer, phrase("command-writes-config"))
+        generated_config = rf"(?:file:/*)?(?:{re.escape(folder)}|\$\{{artemis[\w.]*\}}(?:/*etc)?)/+broker\.xml"
+        redirects = {
+            "bootstrap.xml": rf"""<server\s+configuration=["'](?!{generated_config}["'])""",
+            "artemis.profile": r"-Dbroker(?:config\.|\.properties)",
+        }
+        for name, pattern in redirects.items():
+            file = startup.optional(f"{folder}/{name}")
+            if file and re.search(pattern, file.data.decode(errors="replace")):
+                startup.gap(container.service, phrase("variable-not-applied", name=name))
+    if named := startup.search(r"\bartemis run .*\bxml:\S+"):
+        startup.gap(named, phrase("bootstrap-not-read"))

@@ -11,8 +11,7 @@ from momlint.model.network.broker import BrokerView
 from momlint.model.network.clusters import location_of
 from momlint.model.network.locations import At, Token
 from momlint.readers.formats.containers import Container
-from momlint.readers.products.artemis.create_options import CreateOptions
-from momlint.readers.products.artemis.created import storage_settings
+from momlint.readers.products.artemis.create_command import CreateOptions, storage_settings
 from momlint.readers.products.artemis.image import POD_HOME, image_layout, instance_folder, is_operated
 from momlint.readers.products.data_folders import data_folder
 from momlint.readers.products.java_placeholders import fill

@@ -1,4 +1,9 @@
-"""Reads an ActiveMQ Artemis broker from ``broker.xml``, from broker properties, or from both."""
+"""Reads an ActiveMQ Artemis broker from ``broker.xml``, from broker properties, or from both.
+
+Removes the bridges, diverts and cluster connections that Artemis does not deploy because their name is taken.
+
+Queues and diverts share one namespace, and the broker deploys the queues first.
+"""
 
 from __future__ import annotations
 
@@ -12,19 +17,16 @@ from momlint.readers.formats.containers import Container
 from momlint.readers.products.artemis import OUTLINE, is_properties
 from momlint.readers.products.artemis.amqp import read_amqp
 from momlint.readers.products.artemis.bridges import read_bridge
-from momlint.readers.products.artemis.cluster_settings import expand_uris, read_cluster
+from momlint.readers.products.artemis.clusters import expand_uris, read_cluster
 from momlint.readers.products.artemis.config import ArtemisConfig
 from momlint.readers.products.artemis.declarations import read_declarations
 from momlint.readers.products.artemis.diverts import read_diverts
 from momlint.readers.products.artemis.federation import read_federation
 from momlint.readers.products.artemis.image import has_own_store, is_operated
-from momlint.readers.products.artemis.logins import read_logins
-from momlint.readers.products.artemis.name_clashes import remove_name_clashes
 from momlint.readers.products.artemis.persistence import read_journal
 from momlint.readers.products.artemis.properties import Properties
-from momlint.readers.products.artemis.refusals import read_permissions
-from momlint.readers.products.artemis.schema import add_problems, schema_problems
-from momlint.readers.products.artemis.settings import check_settings, remove_misplaced
+from momlint.readers.products.artemis.security import read_logins, read_permissions
+from momlint.readers.products.artemis.validation import add_problems, check_settings, remove_misplaced, schema_problems
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.xml_syntax import XmlElement
@@ -137,3 +139,27 @@ def _read_link(config: ArtemisConfig, section: str, element: XmlElement) -> None
             read_amqp(config, element)
         case "broker-connections" | "broker-connects", _:
             config.incomplete(element.at, phrase("unknown-connection", element=element.name[:80]))
+
+
+def remove_name_clashes(config: ArtemisConfig, core: XmlElement) -> None:
+    """Report each element whose name is taken, and remove it from `core`."""
+    declaring = (section for section in core.children if section.name in ("addresses", "queues"))
+    queues = (queue.attributes.get("name") for section in declaring for queue in section.all("queue"))
+    # The names in use, by section and element.
+    taken: dict[tuple[str, str], dict[str, Token]] = {
+        ("diverts", "divert"): {name.text: name for name in queues if name},
+        ("bridges", "bridge"): {},
+        ("cluster-connections", "cluster-connection"): {},
+    }
+    for section in core.children:
+        for element in [*section.children]:
+            names, name = taken.get((section.name, element.name)), element.attributes.get("name")
+            # A clash is certain only for a known name in a configuration that is fully read.
+            if names is None or name is None or config.partial or unknown_names(name.text):
+                continue
+            first = names.setdefault(name.text, name)
+            if first is not name:
+                section.children[:] = [child for child in section.children if child is not element]
+                message = phrase("name-taken", element=element.name, name=name.text[:80])
+                related = (config.broker.related(first.at, "the same name"),)
+                config.broker.report("MOM805", name.at, message, "rename it", label="never used", related=related)

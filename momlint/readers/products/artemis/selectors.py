@@ -15,8 +15,8 @@ from momlint.base.search import reachable
 from momlint.model.network.locations import At
 from momlint.model.network.model import Route
 from momlint.model.network.topics import has_wildcard
+from momlint.readers.products.artemis.brokers import ArtemisBrokers, filter_for
 from momlint.readers.products.artemis.config import SELECTOR_NOTE
-from momlint.readers.products.artemis.ends import ArtemisBrokers, filter_for
 from momlint.readers.products.artemis.model import BY_CLUSTER, MessageSelector
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.source.gaps import Effect

@@ -2,20 +2,24 @@
 
 The releases of such a catalogue are API versions, and its names are paths: ``Kafka.spec.kafka.listeners[].port``.
 An API version is *retired* if the kind has a later one. No newer operator can then add a field or a choice to it.
+
+Grades the findings about a custom resource that Kubernetes or its operator refuses (MOM813).
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cache
 from typing import Final
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Fix, Problem
+from momlint.readers.checks.certainty import graded
 from momlint.readers.formats.kubernetes.admission.refusals import (
     NOT_A_STRING,
     STAND_IN,
     Refusal,
+    doubted_refusals,
     is_excerpt,
     is_final,
     is_placeholder,
@@ -30,12 +34,11 @@ from momlint.readers.products.catalogues import Definition, ValueType, catalogue
 from momlint.readers.products.catalogues.checking import (
     MAX_FAULTS,
     expectation,
+    keys_below,
     misspelt_name,
     misspelt_names,
     nearest_name,
 )
-from momlint.readers.products.catalogues.nesting import keys_below
-from momlint.readers.products.refused_resources import refusal_problems
 from momlint.source.values import Scalar, Table, Value
 
 #: An unknown field below this level cannot add a link. ``KIND.spec.FIELD`` has the level 1.
@@ -188,3 +191,11 @@ def _fields(catalogue: str, parent: str, versions: tuple[str, ...]) -> Mapping[s
     """Return the fields of a mapping by their keys."""
     keys = keys_below(catalogue, parent)
     return {key: definition for key in keys if (definition := _definition(catalogue, f"{parent}.{key}", versions))}
+
+
+def refusal_problems(
+    resource: KubernetesObject, refusals: Iterable[Refusal], cluster: KubernetesCluster
+) -> Iterator[Problem]:
+    """Yield a problem for each refusal, unless something may change the resource first."""
+    for problem, doubt in doubted_refusals(resource, refusals, cluster):
+        yield graded(problem, doubt)

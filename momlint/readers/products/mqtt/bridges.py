@@ -21,7 +21,7 @@ from momlint.readers.products.mqtt.guarantees import SWITCHES, bridge_guarantees
 from momlint.readers.products.mqtt.samples import record_topic, with_samples
 from momlint.readers.products.mqtt.sessions import WITH_QOS, bridge_durability, with_levels
 from momlint.readers.products.settings import widest_filter
-from momlint.readers.products.template_filling import has_block
+from momlint.readers.products.templates import has_block
 from momlint.source.gaps import Effect
 from momlint.source.template_variables import MAY_BE_TEMPLATE, unknown_names
 

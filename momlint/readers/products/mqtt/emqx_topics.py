@@ -22,7 +22,7 @@ from momlint.readers.products.settings import (
     refuse,
     widest_filter,
 )
-from momlint.readers.products.template_filling import has_block
+from momlint.readers.products.templates import has_block
 from momlint.source.gaps import Effect
 from momlint.source.template_variables import unknown_names
 

@@ -25,7 +25,7 @@ from momlint.readers.products.config_tree import (
     Value,
 )
 from momlint.readers.products.context import ReaderContext
-from momlint.readers.products.template_filling import MAX_GROWTH, FilledTemplate, has_hidden, report_gap, reveal
+from momlint.readers.products.templates import MAX_GROWTH, FilledTemplate, has_hidden, report_gap, reveal
 from momlint.source.template_variables import expand
 
 #: What may separate two fields or items: white space, commas, a byte order mark, ``# comments`` and ``// comments``.

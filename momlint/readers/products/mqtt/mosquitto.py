@@ -58,7 +58,7 @@ from momlint.readers.products.settings import (
     report_unread,
 )
 from momlint.readers.products.support import support_of
-from momlint.readers.products.template_filling import report_gap
+from momlint.readers.products.templates import report_gap
 from momlint.source.files import File
 from momlint.source.gaps import Effect
 from momlint.source.template_variables import unknown_names

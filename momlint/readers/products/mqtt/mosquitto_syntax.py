@@ -11,7 +11,7 @@ from typing import Final
 from momlint.model.network.locations import At, Token
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.support import support_of
-from momlint.readers.products.template_filling import FilledTemplate, has_hidden, reveal
+from momlint.readers.products.templates import FilledTemplate, has_hidden, reveal
 from momlint.source.template_variables import MAY_BE_TEMPLATE
 
 #: The settings that affect routing, such as ``topic`` and ``remote_clientid``. They make a template block matter.

@@ -25,7 +25,7 @@ from momlint.readers.products.mqtt.server import Echo, ListenerAccess, add_hosts
 from momlint.readers.products.mqtt.storage import MessageStorage, Storage
 from momlint.readers.products.settings import NOT_MODELLED, open_config, peer_address
 from momlint.readers.products.support import support_of
-from momlint.readers.products.template_filling import report_gap
+from momlint.readers.products.templates import report_gap
 from momlint.source.files import File
 from momlint.source.template_variables import unknown_names
 

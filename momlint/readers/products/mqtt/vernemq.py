@@ -33,7 +33,7 @@ from momlint.readers.products.settings import (
     report_unread,
 )
 from momlint.readers.products.support import support_of
-from momlint.readers.products.template_filling import FilledTemplate, has_hidden, hide, report_gap, reveal
+from momlint.readers.products.templates import FilledTemplate, has_hidden, hide, report_gap, reveal
 from momlint.source.files import File
 from momlint.source.template_variables import unknown_names
 

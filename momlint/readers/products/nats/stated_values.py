@@ -19,7 +19,7 @@ from momlint.readers.products.config_tree import ConfigEntry, ConfigScalar, Map
 from momlint.readers.products.container_files import is_stand_in
 from momlint.readers.products.nats.server import server_of
 from momlint.readers.products.nats.values import block_of
-from momlint.readers.products.template_filling import hide, reveal
+from momlint.readers.products.templates import hide, reveal
 from momlint.source.template_tags import TAG
 from momlint.source.template_variables import unknown_names
 

@@ -18,7 +18,7 @@ from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.config_tree import BadSyntax, ConfigEntry, ConfigScalar, Items, Map, Parser, Value
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.settings import refuse
-from momlint.readers.products.template_filling import has_hidden, reveal
+from momlint.readers.products.templates import has_hidden, reveal
 from momlint.source.decoding import Text
 from momlint.source.template_variables import expand
 

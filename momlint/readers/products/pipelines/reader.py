@@ -1,4 +1,9 @@
-"""Reads a pipeline as one route from each of its inputs to each of its outputs."""
+"""Reads a pipeline as one route from each of its inputs to each of its outputs.
+
+Finds what the processors of a pipeline may do to the path of a message.
+
+Decides whether the messages of a pipeline's input or output survive an outage.
+"""
 
 from __future__ import annotations
 
@@ -9,23 +14,23 @@ from itertools import product
 from typing import Final
 
 from momlint.base.phrasing import phrase
-from momlint.model.facts.durability import worst
-from momlint.model.network.durability import unknown
+from momlint.model.facts.durability import KEPT, Durability, worst
+from momlint.model.network.durability import lost, lost_by, unknown
+from momlint.model.network.locations import At, Token
 from momlint.model.network.model import ClientId, End, Route
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.context import ReaderContext
+from momlint.readers.products.mqtt.sessions import clean_session, qos_durability
 from momlint.readers.products.pipelines import REDPANDA_CONNECT
-from momlint.readers.products.pipelines.durability import terminal_durability
+from momlint.readers.products.pipelines.inputs_outputs import PROTOCOLS, Terminals
 from momlint.readers.products.pipelines.model import DECLARE, PipelineFlow, Pipelines, Terminal, condition
-from momlint.readers.products.pipelines.processors import all_processors, droppers, may_change
-from momlint.readers.products.pipelines.terminals import PROTOCOLS, Terminals
 from momlint.readers.products.support import support_of
 from momlint.readers.products.text import read_text
 from momlint.source.files import File
 from momlint.source.gaps import Gap
 from momlint.source.template_variables import unknown_names
 from momlint.source.value_parsing import parse
-from momlint.source.values import Invalid, PackagingFile, Scalar, Table, folder_of
+from momlint.source.values import Invalid, PackagingFile, Scalar, Table, Value, folder_of, walk
 
 #: The largest number of inputs, outputs and wrappers in one pipeline, after resources are resolved.
 MAX_COMPONENTS: Final = 100
@@ -33,6 +38,16 @@ MAX_COMPONENTS: Final = 100
 MAX_FLOWS: Final = 200
 #: The patterns of a ``broker`` output that send each message to every child.
 _FAN_OUT: Final = re.compile(r"|fan_out\w*")
+
+_MAPPINGS: Final = frozenset(("mapping", "mutation", "bloblang"))
+#: Bloblang that deletes a message.
+_DELETES: Final = re.compile(r"\bdeleted\(")
+#: Matches Bloblang that loads more code, such as ``import "maps.blobl"``, or a variable such as ``${MAPPING}``.
+_IMPORTS: Final = re.compile(r'(?m)^\s*(?:import|from)\s+"|\$\{[\w.]+[:}]')
+#: The deletion of one field or metadata key, which keeps the message.
+_DELETES_PART: Final = re.compile(r"(?m)^\s*(?:root\.[\w.]+|meta(?: +\S+)?) *= *deleted\(\)\s*$")
+#: Processors whose code momlint cannot search for changes to metadata.
+_OPAQUE: Final = frozenset(("awk", "javascript", "python", "wasm", "resource", "redpanda_data_transform"))
 
 
 def read(file: File, context: ReaderContext) -> BrokerBuilder:
@@ -247,3 +262,83 @@ def _any_of(branches: Sequence[Sequence[Terminal]]) -> list[Terminal]:
             seen[terminal.identity] += 1
             terminals.setdefault((terminal.identity, seen[terminal.identity]), terminal)
     return [*terminals.values()]
+
+
+def droppers(component: Table) -> Iterator[Scalar]:
+    """Yield the type of each processor of a component that may drop a message."""
+    for processor in component.entries("processors"):
+        if not isinstance(processor, Table):
+            yield processor
+            continue
+        for kind, code in processor.items():
+            if kind == "label":
+                continue
+            if kind in _MAPPINGS and isinstance(code, Scalar):
+                if _DELETES.search(_DELETES_PART.sub("", code.value)) or _IMPORTS.search(code.value):
+                    yield processor.at[kind]
+            elif (setting := support_of("redpanda-connect").find("processors", kind)) is None or setting.effect:
+                yield processor.at[kind]
+
+
+def all_processors(value: Value, *, is_processor: bool = False) -> Iterator[Scalar]:
+    """Yield the keys of every processor in a file, at any depth."""
+    if isinstance(value, Table):
+        if is_processor:
+            yield from value.at.values()
+        for key, entry in value.items():
+            is_list = key in ("processors", "processor_resources") or (is_processor and isinstance(entry, list))
+            yield from all_processors(entry, is_processor=is_list)
+    elif isinstance(value, list):
+        for entry in value:
+            yield from all_processors(entry, is_processor=is_processor)
+
+
+def may_change(roots: Sequence[Table], key: str) -> bool:
+    """Return whether a processor may change or remove the metadata `key`."""
+    assignment = re.compile(rf'\bmeta(?:\s+"?{key}"?)?\s*=(?!=)|^\s*(?:import|from)\s+"', re.MULTILINE)
+    return any(
+        any(kind.value in _OPAQUE for kind in all_processors(root))
+        or any(assignment.search(text.value) for _, text in walk(root))
+        for root in roots
+    )
+
+
+def terminal_durability(terminals: Terminals, kind: str, settings: Table, at: At, *, consumes: bool) -> Durability:
+    """Return the durability of the component of type `kind` at `at`. A pipeline retries an output that fails."""
+    broker = terminals.broker
+
+    def setting(key: str, default: str, table: Table = settings) -> Token:
+        scalar = table.scalar(key)
+        return Token(default, at) if scalar is None else Token(terminals.text(table, key), terminals.at(scalar))
+
+    if kind == "nats":
+        return lost(broker, at, phrase("core-nats"), "store the subjects in a stream, and use `nats_jetstream`")
+    if kind == "mqtt" and not consumes:
+        return qos_durability(broker, setting("qos", "1"))._replace(needs_qos=False)
+    replays = setting("auto_replay_nacks", "true")
+    retry = KEPT
+    if replays.text != "true":
+        retry = unknown(broker, replays.at, phrase("setting-may-apply", key="auto_replay_nacks"), "set it to `true`")
+    if kind == "mqtt":
+        session = clean_session(broker, "clean_session", setting("clean_session", "true"))
+        if "dynamic_client_id_suffix" in settings or not terminals.text(settings, "client_id"):
+            session = worst(session, unknown(broker, at, phrase("client-id-changes"), "set a fixed `client_id`"))
+        return worst(qos_durability(broker, setting("qos", "1")), session, retry)
+    if not consumes:
+        return KEPT
+    if PROTOCOLS[kind] == "kafka" and not terminals.text(settings, "consumer_group"):
+        return unknown(broker, at, phrase("offset-not-stored"), "set `consumer_group`")
+    if kind == "amqp_0_9":
+        ack, declare = setting("auto_ack", "false"), settings.table("queue_declare")
+        parts = [lost_by(broker, ack, ack.text != "false", phrase("early-acknowledgement"), "set it to `false`")]
+        if terminals.is_set(declare, "enabled"):
+            durable, deletes = setting("durable", "true", declare), setting("auto_delete", "false", declare)
+            advice = "declare the queue as durable, without auto-delete; drain an existing queue before you replace it"
+            parts.append(lost_by(broker, durable, durable.text != "true", phrase("transient-queue"), advice))
+            parts.append(
+                lost_by(broker, deletes, deletes.text != "false", phrase("queue-deleted-with-consumer"), advice)
+            )
+            if "arguments" in declare:
+                parts.append(unknown(broker, at, phrase("setting-may-apply", key="arguments")))
+        return worst(*parts)
+    return retry

@@ -14,8 +14,13 @@ from momlint.model.network.locations import TOP, At, Token
 from momlint.model.network.model import Listener, Node
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.context import ReaderContext
-from momlint.readers.products.qpid.address_rules import read_address_rules
-from momlint.readers.products.qpid.addressing import check_containers, diversions, is_enabled, may_be_enabled
+from momlint.readers.products.qpid.addresses import (
+    check_containers,
+    diversions,
+    is_enabled,
+    may_be_enabled,
+    read_address_rules,
+)
 from momlint.readers.products.qpid.model import ROUTER_ROLES, QpidRouter, RouterConnector, RouterListener
 from momlint.readers.products.qpid.security import connection_of, with_security
 from momlint.readers.products.qpid.syntax import RouterSection, parse

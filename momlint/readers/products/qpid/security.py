@@ -13,7 +13,7 @@ from momlint.model.network.users import ANONYMOUS, UNKNOWN_CREDENTIALS, UserList
 from momlint.readers.formats.containers import Container
 from momlint.readers.products.config_loading import is_predictable
 from momlint.readers.products.container_files import StockImage, file_prerequisite
-from momlint.readers.products.qpid.addressing import is_enabled, may_be_enabled
+from momlint.readers.products.qpid.addresses import is_enabled, may_be_enabled
 from momlint.readers.products.qpid.model import RouterConnector
 from momlint.readers.products.qpid.syntax import RouterSection
 from momlint.source.template_variables import unknown_names

@@ -12,7 +12,7 @@ from momlint.model.network.locations import At, Token
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.config_tree import MAX_DEPTH, BadSyntax
 from momlint.readers.products.settings import refuse
-from momlint.readers.products.template_filling import FilledTemplate, has_hidden, report_gap, reveal
+from momlint.readers.products.templates import FilledTemplate, has_hidden, report_gap, reveal
 
 #: Matches the start of a line that does not affect routing, such as ``log {`` or ``saslMechanisms: PLAIN``.
 _HARMLESS: Final = re.compile(r"(?:log|sslProfile) *\{|(?:sasl\w+|\w+File|password|module|enable|workerThreads) *:")

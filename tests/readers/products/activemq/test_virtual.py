@@ -59,7 +59,7 @@ def test_virtual_demand_is_not_modelled_for_declared_clients():
 
 
 def test_the_number_of_copies_is_limited(monkeypatch):
-    monkeypatch.setattr("momlint.readers.products.activemq.virtual_copies.MAX_COPIES", 2)
+    monkeypatch.setattr("momlint.readers.products.activemq.virtual_destinations.MAX_COPIES", 2)
     assert codes(pair(VIRTUAL)) == UNDECIDED
 
 

@@ -14,8 +14,7 @@ from momlint.readers.formats.commands import is_harmless
 from momlint.readers.formats.scripts.shell.state import ProgramCall, Shell
 from momlint.readers.formats.scripts.shell.strings import MARKER, UNKNOWN, Str
 from momlint.readers.products.artemis import ARTEMIS, OUTLINE
-from momlint.readers.products.artemis.create_options import CreateOptions
-from momlint.readers.products.artemis.created import artemis_instance, outline
+from momlint.readers.products.artemis.create_command import CreateOptions, artemis_instance, outline
 from momlint.readers.products.artemis.packaging import GENERATOR
 
 #: Programs that may change a file that their arguments do not name.

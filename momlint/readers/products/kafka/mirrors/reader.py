@@ -36,7 +36,7 @@ from momlint.readers.products.kafka.mirrors.typed_values import check_flow_value
 from momlint.readers.products.properties_syntax import JavaProperty, Value, read_properties
 from momlint.readers.products.refused_links import report_missing
 from momlint.readers.products.support import support_of
-from momlint.readers.products.template_masking import RENDER, mask_template
+from momlint.readers.products.templates import RENDER, mask_template
 from momlint.readers.products.text import read_text
 from momlint.source.decoding import Text
 from momlint.source.files import File

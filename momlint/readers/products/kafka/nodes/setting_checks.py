@@ -16,8 +16,16 @@ from momlint.readers.checks.certainty import graded
 from momlint.readers.formats.containers import Container
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.catalogues import catalogue_of
-from momlint.readers.products.catalogues.checking import WrittenSetting, misspelt_name, setting_problems
-from momlint.readers.products.catalogues.rules import SettingRule, at_most, broken_rules, needs, only
+from momlint.readers.products.catalogues.checking import (
+    SettingRule,
+    WrittenSetting,
+    at_most,
+    broken_rules,
+    misspelt_name,
+    needs,
+    only,
+    setting_problems,
+)
 from momlint.readers.products.container_files import doubt_about_container
 from momlint.readers.products.kafka.model.declared import declared_topics
 from momlint.readers.products.kafka.model.servers import (

@@ -15,7 +15,7 @@ from momlint.readers.formats.kubernetes.model.mappings import build, is_on
 from momlint.readers.formats.kubernetes.model.objects import strings, tables
 from momlint.readers.formats.kubernetes.model.workloads import POD_NAME
 from momlint.readers.products import bitnami_charts
-from momlint.readers.products.bitnami_placement import BitnamiPlacement
+from momlint.readers.products.bitnami_charts import BitnamiPlacement
 from momlint.readers.products.kafka.model.declared import DeclaredTopic, topic_request
 from momlint.readers.products.kafka.packaging.chart_settings import KRAFT_ONLY, PoolSettings, pool_names
 from momlint.readers.products.kafka.packaging.topic_api import unknown_topic

@@ -12,8 +12,14 @@ from momlint.base.versions import Version
 from momlint.findings import Problem
 from momlint.readers.checks.certainty import graded
 from momlint.readers.products.catalogues import catalogue_of
-from momlint.readers.products.catalogues.checking import WrittenSetting, setting_problems
-from momlint.readers.products.catalogues.rules import SettingRule, broken_rules, needs, only
+from momlint.readers.products.catalogues.checking import (
+    SettingRule,
+    WrittenSetting,
+    broken_rules,
+    needs,
+    only,
+    setting_problems,
+)
 from momlint.readers.products.container_files import doubt_about_container
 from momlint.readers.products.rabbitmq.nodes.enabled_plugins import Plugins
 from momlint.readers.products.rabbitmq.nodes.node_config import NodeConfig

@@ -15,7 +15,7 @@ from momlint.readers.formats.kubernetes.charts.workloads import ChartOutput, Cha
 from momlint.readers.formats.kubernetes.model.mappings import build
 from momlint.readers.formats.kubernetes.model.objects import strings, tables
 from momlint.readers.products import bitnami_charts
-from momlint.readers.products.bitnami_placement import BitnamiPlacement
+from momlint.readers.products.bitnami_charts import BitnamiPlacement
 from momlint.readers.products.rabbitmq.nodes.node_config import PLUGINS_FILE
 from momlint.readers.products.rabbitmq.nodes.node_data import DATA_FOLDER
 from momlint.source.generated import TextBuilder

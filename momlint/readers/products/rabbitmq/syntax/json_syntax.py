@@ -11,7 +11,7 @@ from momlint.base.phrasing import phrase
 from momlint.model.network.locations import At
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.rabbitmq.syntax.json_objects import JsonInput, JsonObject
-from momlint.readers.products.template_masking import RENDER, mask_template
+from momlint.readers.products.templates import RENDER, mask_template
 from momlint.readers.products.text import read_text
 from momlint.source import read_source
 from momlint.source.decoding import Text

@@ -1,22 +1,29 @@
-"""Links routers where a connector meets a listener with the same role."""
+"""Links routers where a connector meets a listener with the same role.
+
+Checks linked routers for duplicate ids, and for routes that their configuration does not determine.
+
+Decides which routers are meant to form one network. Unlike bridged brokers, they must all reach each other.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from itertools import combinations
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import combinations, pairwise
 
+from momlint.base.components import connected
 from momlint.base.hosts import is_loopback
 from momlint.base.phrasing import phrase
 from momlint.model.network.addresses import Address
 from momlint.model.network.broker import Broker
 from momlint.model.network.model import End, Route
-from momlint.model.network.peers import Linked, Peers
+from momlint.model.network.peers import EXTERNAL, Linked, PeerKey, Peers, Resolution
+from momlint.model.network.protocols import RouterLinks
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.linker import Linker
-from momlint.readers.products.qpid.addressing import report_diversions, report_unchecked_auto_links
+from momlint.readers.products.qpid.addresses import report_diversions, report_unchecked_auto_links
 from momlint.readers.products.qpid.model import ROUTER_ROLES, RouterConnector, RouterListener, router_of
-from momlint.readers.products.qpid.network_checks import check_network
 from momlint.readers.products.refused_links import report_wrong_listener
+from momlint.source.gaps import Effect
 
 
 def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
@@ -185,3 +192,122 @@ def _merge_uplinks(broker: BrokerBuilder, linker: Linker) -> None:
         for index, address in uplinks.items():
             merged = End(addresses=(Address(text, text, None, address.at),))
             broker.routes[index] = broker.routes[index]._replace(remote=merged)
+
+
+def check_network(routers: Sequence[BrokerBuilder], linker: Linker) -> None:
+    """Check routers whose links have been added."""
+    pairs = [(broker.id, _far_end(broker, link, linker)) for broker in routers for link in broker.routes]
+    nodes = {*(broker.id for broker in routers), *(far_end for _, far_end in pairs)}
+    _check_ids(routers, _components(nodes, pairs), linker)
+    edges = {broker.id for broker in routers if router_of(broker).mode == "edge"}
+    # A backbone is a connected group of interior routers. Edge routers forward nothing between them.
+    backbones = _components(nodes - edges, [pair for pair in pairs if edges.isdisjoint(pair)])
+    _check_external_paths(routers, backbones, linker)
+    if not linker.manifest.topics:
+        return
+    for broker in routers:
+        uplinks = {backbones.get(link.remote.broker) for link in broker.routes if link.remote.broker} - {None}
+        if broker.id in edges and len(uplinks) > 1:
+            message = phrase("separate-uplinks")
+            broker.incomplete(broker.nodes[0].at, message, "link the interior routers", effect=Effect.FILTER)
+
+
+def _far_end(broker: BrokerBuilder, link: Route, linker: Linker) -> str:
+    if link.remote.broker:
+        return link.remote.broker
+    kind, targets, *_ = linker.peers.resolution(broker, link.remote.addresses[0])
+    return targets[0] if kind == "declared" else link.remote.addresses[0].text
+
+
+def _components(nodes: Iterable[str], pairs: Iterable[tuple[str, str]]) -> dict[str, int]:
+    """Return the number of the connected component of each node."""
+    return {node: number for number, part in enumerate(connected(nodes, pairs)) for node in part}
+
+
+def _check_ids(routers: Sequence[BrokerBuilder], components: Mapping[str, int], linker: Linker) -> None:
+    seen = {}
+    for broker in routers:
+        if (token := router_of(broker).id) is None:
+            continue
+        key = components[broker.id], router_of(broker).mode == "edge", token.text
+        if key not in seen:
+            seen[key] = linker.peers.name_of(broker), broker.related(token.at, "the same id")
+            continue
+        name, related = seen[key]
+        message = phrase("duplicate-router-id", first=name, second=linker.peers.name_of(broker), name=token.text)
+        broker.report("MOM810", token.at, message, "give each router in a network its own `id`", related=(related,))
+
+
+def _check_external_paths(routers: Sequence[BrokerBuilder], backbones: Mapping[str, int], linker: Linker) -> None:
+    """Report the external routers that may join otherwise separate groups of interior routers."""
+    external = [
+        (broker, address)
+        for broker in routers
+        for link in broker.routes
+        for address in link.remote.addresses
+        if not linker.manifest.closed and linker.peers.resolution(broker, address).kind in ("external", "private")
+    ]
+    listening = [
+        router.id
+        for router in routers
+        if any(listener.role in ROUTER_ROLES for listener in router_of(router).listeners)
+    ]
+    reachable = {backbones.get(node) for node in (*listening, *(address.text for _, address in external))} - {None}
+    if len(reachable) < 2:
+        return
+    for broker, address in external:
+        message = phrase("unknown-router-connects", address=address.text)
+        help_ = "correct the address, or add it to the `hosts` of its router in a topology file"
+        broker.incomplete(address.at, message, help_)
+
+
+def networks(routers: Sequence[Broker], peers: Mapping[PeerKey, Resolution]) -> Iterator[list[Broker]]:
+    """Split the routers of a deployment into networks.
+
+    All routers that take part in routing form one network. They stay apart if one router connects to another as it
+    would to a broker, which is how separate networks exchange messages, or if one network is a copy of another.
+    """
+    by_id = {router.id: router for router in routers}
+    # The pairs of linked routers, and the routers that connect to another router as if it were a broker.
+    links, clients = [], []
+    for broker in routers:
+        for connector in router_of(broker).connectors:
+            address = connector.address
+            kind, targets, *_ = peers.get((broker.id, address.host, address.port), EXTERNAL)
+            others = [by_id[id_] for id_ in targets if id_ in by_id and id_ != broker.id]
+            for target in others:
+                roles = {listener.role for listener in router_of(target).listeners if listener.port == address.port}
+                if not {connector.role, *roles}.isdisjoint(ROUTER_ROLES):
+                    links.append((broker.id, target.id))
+                elif kind == "found" and connector.role != "normal":
+                    clients.append(broker)
+    # Link the replicas of each mesh to the first of them.
+    first_in_mesh: dict[str, str] = {}
+    for router in routers:
+        if mesh := router_of(router).mesh:
+            links.append((router.id, first_in_mesh.setdefault(mesh.text, router.id)))
+    # Two parts whose routers have the same names are copies of one network.
+    members = [frozenset(by_id[id_].called or id_ for id_ in part) for part in connected(by_id, links)]
+    if not clients and not all(map(_is_own_mesh, routers)) and len(set(members)) == len(members):
+        links += pairwise(router.id for router in routers if links_of(router).takes_part)
+    for part in map(set, connected(by_id, links)):
+        yield [router for router in routers if router.id in part]
+
+
+def _is_own_mesh(broker: Broker) -> bool:
+    """Return whether a router links only to its own replicas, which is why it is in interior mode."""
+    router = router_of(broker)
+    return router.mesh is not None and all(connector.role not in ROUTER_ROLES for connector in router.connectors)
+
+
+def links_of(broker: Broker) -> RouterLinks:
+    """Return the addresses that join a router to other routers and to brokers."""
+    router = router_of(broker)
+    phases = {(link.address, link.phase, link.outward) for link in router.auto_links}
+    routers = (connector.address for connector in router.connectors if connector.role in ROUTER_ROLES)
+    brokers = (link.container for link in router.auto_links if (link.address, link.phase, not link.outward) in phases)
+    return RouterLinks(
+        router.mode != "standalone",
+        frozenset((address.host, address.port) for address in routers),
+        frozenset((address.host, address.port) for address in brokers if address),
+    )

@@ -1,12 +1,19 @@
 """Completes the links that depend on several Artemis brokers. `link` runs once, after every broker has been read.
 
 The order of its phases matters, because each works on the routes that the earlier ones leave.
+
+Withholds the proof of delivery over two core address federations in a row.
+
+The XML parser of Artemis 2.57.0 takes a policy's hop limit from ``max-consumers``, and not from ``max-hops``. The limit
+therefore stays at one hop. Another release may apply it, so the links keep the written limit for loops.
+
+Finds the brokers that the messages of a topology file's queues can reach over Artemis links.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from momlint.base.phrasing import phrase
@@ -15,14 +22,15 @@ from momlint.model.network.broker import Broker
 from momlint.model.network.locations import At
 from momlint.model.network.model import End, NodeId, Route
 from momlint.model.network.peers import Linked, Peers
-from momlint.readers.products.artemis.attachments import attach_termini, find_termini
+from momlint.model.network.queues import QueueRoute
 from momlint.readers.products.artemis.bridges import report_undeclared
+from momlint.readers.products.artemis.brokers import ArtemisBrokers, blocked, filter_for
 from momlint.readers.products.artemis.clusters import Carried, link_clusters, report_unknown
-from momlint.readers.products.artemis.dead_letters import report_missing_queues
 from momlint.readers.products.artemis.diverts import apply_diverts
-from momlint.readers.products.artemis.ends import ArtemisBrokers, blocked
-from momlint.readers.products.artemis.federation_chains import report_chains
+from momlint.readers.products.artemis.dropped_messages import report_missing_queues, report_routing_types
+from momlint.readers.products.artemis.mirrors import hops_of, link_hops
 from momlint.readers.products.artemis.model import (
+    BY_ADDRESS,
     BY_AMQP,
     BY_CLUSTER,
     DISCOVERY,
@@ -31,19 +39,30 @@ from momlint.readers.products.artemis.model import (
     ArtemisServer,
     server_of,
 )
-from momlint.readers.products.artemis.pairs import Pairing
+from momlint.readers.products.artemis.other_products import (
+    attach_termini,
+    find_termini,
+    remove_transferred,
+    report_created,
+)
 from momlint.readers.products.artemis.prefixes import NOTHING
-from momlint.readers.products.artemis.queue_delivery import declare_queues, route_queues
-from momlint.readers.products.artemis.refusals import report_refusals
-from momlint.readers.products.artemis.routing_types import report_routing_types
+from momlint.readers.products.artemis.security import report_refusals
 from momlint.readers.products.artemis.selectors import settle_selectors
-from momlint.readers.products.artemis.single_copy import hops_of, link_hops
-from momlint.readers.products.artemis.transfers import remove_transferred, report_created
+from momlint.readers.products.artemis.stores import Pairing
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.discovery import Discovery
-from momlint.readers.products.journal_clusters import traffic
+from momlint.readers.products.journals import traffic
 from momlint.readers.products.linker import Linker
 from momlint.readers.products.support import support_of
+
+_CHAIN_ADVICE = "federate each pair of brokers directly, with a `max-hops` of 1, or use AMQP federation"
+
+#: Limits of the search, because a loop of bridges can add prefixes without end.
+_MAX_LENGTH, _MAX_STATES = 1_000, 100_000
+_QUEUE_ADVICE = (
+    "connect the two brokers with a queue policy, a bridge or a cluster that balances load; "
+    "a queue policy needs `include-federated` to forward over a second hop"
+)
 
 
 def link(members: Sequence[Broker], peers: Peers) -> Linked:
@@ -53,7 +72,7 @@ def link(members: Sequence[Broker], peers: Peers) -> Linked:
     has_pairs = any(server.ha_policy for _, server in brokers)
     declared = {broker.id: _declared_traffic(broker, server) for broker, server in brokers if has_pairs}
     transferred = _settle_declared_routes(brokers, discovery)
-    report_chains(brokers)
+    report_federation_chains(brokers)
     _add_implied_routes(brokers, discovery)
 
     # These steps need the complete routes.
@@ -120,7 +139,7 @@ def _declared_traffic(broker: BrokerBuilder, server: ArtemisServer) -> dict[At, 
 
 
 def _record_pairing(brokers: ArtemisBrokers, declared: Mapping[str, dict[At, frozenset[object]]]) -> None:
-    """Keep what `momlint.readers.products.artemis.pairs` needs. `declared` is empty if no broker has an HA policy."""
+    """Keep what `momlint.readers.products.artemis.stores` needs. `declared` is empty if no broker has an HA policy."""
     for id_, declared_traffic in declared.items():
         broker = brokers.by_id[id_]
         broker.settings = replace(
@@ -246,3 +265,92 @@ def _share_bridges(brokers: ArtemisBrokers, carried: Carried) -> None:
                 routes = brokers.by_id[owner].routes
                 bridge = routes[bridges[owner]]
                 routes.append(bridge._replace(id=f"{bridge.id} from {brokers.name(member)}", local=End(member)))
+
+
+def report_federation_chains(brokers: ArtemisBrokers) -> None:
+    """Warn of each ``max-hops`` in XML that would admit the federated messages of a third broker."""
+    if not brokers.linker.manifest.declares_interest:
+        return
+    federated = [(broker, route) for broker, _ in brokers for route in broker.routes if route.counter == BY_ADDRESS]
+    senders: dict[str, set[str]] = defaultdict(set)
+    for broker, route in federated:
+        sender, receiver = brokers.ends(broker, route)
+        senders[receiver].add(sender)
+    for broker, route in federated:
+        sender, receiver = brokers.ends(broker, route)
+        is_in_xml = not broker.file_of(route.at).endswith((".properties", ".json"))
+        if route.max_hops != 1 and is_in_xml and senders[sender] - {receiver}:
+            broker.report(
+                "MOM811", route.at, phrase("xml-hop-limit-ignored"), _CHAIN_ADVICE, label="may have no effect"
+            )
+
+
+def declare_queues(brokers: ArtemisBrokers) -> None:
+    """Make each queue of the topology file an anycast address, as its clients do, unless it is multicast."""
+    topics = {address for _, server in brokers for address in server.multicast}
+    names = {_address(brokers, queue.name) for queue in brokers.peers.manifest.queues} - topics
+    if not names:
+        return
+    for broker, server in brokers:
+        brokers.servers[broker.id] = replace(server, anycast=server.anycast | names)
+
+
+def route_queues(brokers: ArtemisBrokers) -> None:
+    """Record where the messages of each declared queue can arrive. Call this when the links are complete."""
+    leaving: dict[NodeId, list[tuple[Route, NodeId]]] = defaultdict(list)
+    for owner, route in brokers.routes():
+        local = NodeId(route.local.broker or owner.id)
+        remote = NodeId(brokers.remote(owner, route), route.remote.key)
+        sender, receiver = (local, remote) if route.outward else (remote, local)
+        leaving[sender].append((route, receiver))
+
+    def routes(queue: str) -> Iterator[QueueRoute]:
+        """Yield a route for each pair of connected brokers. A route is a whole path, so its hop limit is 1."""
+        address = _address(brokers, queue)
+        for broker, _ in brokers:
+            targets = _reached(NodeId(broker.id), address, leaving)
+            if targets is None:
+                message = phrase("queue-search-limit", queue=queue, limit=_MAX_STATES)
+                broker.incomplete(broker.nodes[0].at, message, "remove the loops of bridges that add a prefix")
+                return
+            for target in targets:
+                # An exclusive divert takes the message away before it reaches the queue.
+                diverts = brokers.server(target.broker).diverts
+                if not any(divert.exclusive and divert.source.text == address for divert in diverts):
+                    yield QueueRoute(NodeId(broker.id), target, broker.id, broker.nodes[0].at, max_hops=1)
+
+    brokers.linker.route_queues(routes, advice=_QUEUE_ADVICE)
+
+
+def _address(brokers: ArtemisBrokers, queue: str) -> str:
+    """Return the address that a queue is bound to; of several, the first in order.
+
+    An undeclared queue has the address of its own name, or the first part of ``address::queue``.
+    """
+    declared = (address for _, server in brokers for address, name in server.queues if name == queue)
+    return min(declared, default=queue.partition("::")[0])
+
+
+def _reached(
+    start: NodeId, address: str, leaving: Mapping[NodeId, Sequence[tuple[Route, NodeId]]]
+) -> list[NodeId] | None:
+    """Return the brokers where a message can arrive under the address that it was sent to.
+
+    Return None if the search reaches its limit of states.
+    """
+    # A state is a broker, the message's address there, and the connection by which the message arrived.
+    states: list[tuple[NodeId, str, str | None]] = [(start, address, None)]
+    seen = set(states)
+    for node, name, arrived_by in states:
+        if len(seen) >= _MAX_STATES:
+            return None
+        for route, target in leaving.get(node, ()):
+            if arrived_by is not None and route.connection == arrived_by:
+                continue  # Split horizon: a message does not leave by the connection by which it arrived.
+            entry = filter_for(route, name)
+            if entry is not None and len(name) < _MAX_LENGTH:
+                state = target, entry.add + name.removeprefix(entry.strip), route.connection
+                if state not in seen:
+                    seen.add(state)
+                    states.append(state)
+    return sorted({node for node, name, _ in states if name == address})

@@ -4,6 +4,10 @@ Placeholders with a value are filled. The others are hidden: their characters mo
 parser reads each as part of one word. A conditional or repeated block (Jinja, Go, ERB, Terraform) becomes one hidden
 placeholder, because its content may never reach the broker.
 A ``.j2`` file is rendered first, so only its unknown conditions and loops remain.
+
+Hides Jinja, Go and ERB template syntax from the XML, JSON and properties parsers, without moving any text.
+
+These readers fill placeholders after parsing. `momlint.readers.products.templates` fills them before.
 """
 
 from __future__ import annotations
@@ -24,6 +28,7 @@ from momlint.source.values import Invalid, PackagingFile
 if TYPE_CHECKING:
     from momlint.source.jinja.standalone import RenderedFile
 
+
 #: The largest number of characters that variables may add to one file.
 MAX_GROWTH: Final = 4_000_000
 
@@ -34,6 +39,11 @@ _HIDDEN: Final = re.compile("[\U000f0000-\U000f007f]")
 #: What the Jinja renderer leaves in place of a condition or loop that it cannot decide.
 _UNKNOWN_CONDITION: Final = re.compile(r"\{% if unknown: ([\w. -]+) %\}")
 _INCLUDES: Final = re.compile(r"(?:include|extends)\b")
+
+RENDER = "render the template, and check the rendered file"
+
+#: Matches a `TAG`, or an expression such as ``<%= @port %>`` or ``{{ port }}``, which the group ``expression`` holds.
+_TAG_OR_EXPRESSION = re.compile(TAG.pattern + r"|(?P<expression><%=[^\n]{1,500}?%>|\{\{[^{}\n]{1,200}\}\})", TAG.flags)
 
 
 class FilledTemplate:
@@ -173,3 +183,35 @@ def _replacement(text: str, start: int, end: int, harmless: Callable[[str], obje
     if all(not line or line.startswith(("#", "//")) or harmless(line) for line in lines):
         return ""
     return f"\n{_BLOCK}\n"
+
+
+def mask_template(broker: BrokerBuilder, number: int) -> tuple[str, bool]:
+    """Return a configuration file's text without template statements, and whether it had any.
+
+    Each statement is reported as MOM816. The content of a condition or loop is blanked too, because it may not be
+    rendered. An expression becomes a ``{{ }}`` placeholder without quotes or angle brackets.
+    """
+    text = broker.texts[number][1]
+    pieces: list[str] = []
+    done, depth, has_statements = 0, 0, False
+    for tag in _TAG_OR_EXPRESSION.finditer(text.text):
+        before, done = text.text[done : tag.start()], tag.end()
+        pieces.append(_blank(before) if depth else before)
+        code = code_of(tag)
+        if not code or (depth and tag["expression"]):
+            pieces.append(_blank(tag[0]))
+            continue
+        if tag["expression"]:
+            pieces.append("{{" + re.sub(r"""["'<>&=,@{}\\]""", " ", tag[0][2:-2]) + "}}")
+            continue
+        if not depth:
+            has_statements = True
+            at = At(*text.place(tag.start()), *text.place(tag.end()), number)
+            broker.incomplete(at, phrase("template-statement"), RENDER)
+        depth = max(depth + depth_change(code), 0)
+        pieces.append(_blank(tag[0]))
+    return "".join(pieces) + text.text[done:], has_statements
+
+
+def _blank(text: str) -> str:
+    return re.sub(r"[^\r\n]", " ", text)

@@ -1,4 +1,9 @@
-"""Reads who may log in to a broker, and what its network connectors log in with."""
+"""Reads who may log in to a broker, and what its network connectors log in with.
+
+Decides whether an ``authorizationPlugin`` lets a network connector use every destination that it forwards.
+
+The entries that match a destination add up, so a more specific entry never withdraws a permission.
+"""
 
 from __future__ import annotations
 
@@ -7,12 +12,15 @@ from typing import Final
 
 from momlint.model.network.locations import At, Token
 from momlint.model.network.passwords import PlainPassword
+from momlint.model.network.topics import Words, covered
 from momlint.model.network.users import UNKNOWN_CREDENTIALS, Credentials, User, UserList
 from momlint.readers.products.activemq.config import ActiveMqConfig, attribute
 from momlint.readers.products.activemq.image import CONFIG_FOLDER, is_stock
+from momlint.readers.products.activemq.model import KINDS, Authorisation, NetworkConnector, pattern_of, patterns
 from momlint.readers.products.container_files import StockImage, has_path
 from momlint.readers.products.java_security import is_clear, login_modules, shown_secret, users_in
 from momlint.readers.products.xml_syntax import XmlElement
+from momlint.source.template_variables import unknown_names
 
 #: The plugins that take no part in a login.
 _HARMLESS_PLUGINS: Final = frozenset(
@@ -22,6 +30,9 @@ _HARMLESS_PLUGINS: Final = frozenset(
     )
 )
 _LOGIN_CONFIG_PROPERTY: Final = "java.security.auth.login.config"
+
+_ACTIONS = ("read", "write", "admin")
+_ADVISORIES = pattern_of("ActiveMQ.Advisory.>")
 
 
 def read_users(config: ActiveMqConfig, broker: XmlElement) -> UserList | None:
@@ -105,3 +116,56 @@ def read_credentials(config: ActiveMqConfig, connector: XmlElement, user_key: st
         return UNKNOWN_CREDENTIALS
     user, password = (shown_secret(config.broker, connector.attribute(key)) for key in (user_key, password_key))
     return Credentials(user, password if config.is_final else None)
+
+
+def read_authorisation(broker: XmlElement) -> Authorisation | None:
+    """Return a broker's entries, and the users of its ``simpleAuthenticationPlugin``."""
+    plugins = [*broker.all("authorizationPlugin")]
+    if not plugins:
+        return None
+    authorisation = Authorisation(plugins[-1].at, {}, {(kind, action): [] for kind in KINDS for action in _ACTIONS})
+    logins = [element for element in broker.walk() if element.name.endswith("AuthenticationPlugin")]
+    if len(plugins) > 1 or any("groupClass" in element.attributes for element in plugins[0].walk()):
+        return authorisation
+    sections = plugins[0].all("authorizationEntries")
+    entries = [entry for section in sections for entry in section.all("authorizationEntry")]
+    for entry in entries:
+        for (kind, action), granted in authorisation.entries.items():
+            if kind in entry.attributes:
+                granted.append((pattern_of(attribute(entry, kind)), _groups(attribute(entry, action)), entry.at))
+    if len(logins) != 1:
+        return authorisation
+    for user in logins[0].all("authenticationUser"):
+        if name := attribute(user, "username"):
+            authorisation.groups[name] = _groups(attribute(user, "groups"))
+    if attribute(logins[0], "anonymousAccessAllowed") == "true":
+        authorisation.groups[""] = _groups(attribute(logins[0], "anonymousGroup", "anonymous"))
+    return authorisation
+
+
+def _groups(text: str) -> frozenset[str]:
+    return frozenset(filter(None, map(str.strip, text.split(","))))
+
+
+def allows_connector(authorisation: Authorisation, connector: NetworkConnector, *, is_local: bool) -> bool:
+    """Return whether a broker certainly allows everything to its own connector, or to that of another broker."""
+    # The far end of a duplex connector logs in to its own broker with `userName` too.
+    users = {connector.user} if is_local or connector.duplex else set()
+    if not is_local:
+        users.add(connector.remote_user)
+    return all((is_local or not unknown_names(user)) and _allows_user(authorisation, connector, user) for user in users)
+
+
+def _allows_user(authorisation: Authorisation, connector: NetworkConnector, user: str) -> bool:
+    if not authorisation.groups.get(user):
+        return False
+    groups = authorisation.groups[user] | {"*"}
+    for (kind, _), entries in authorisation.entries.items():
+        lists = connector.lists[kind]
+        granted: list[Words] = [pattern for pattern, allowed, _ in entries if allowed & groups]
+        if kind == "topic" and not covered(_ADVISORIES, granted):
+            return False
+        granted += patterns(lists.excluded)
+        if not all(covered(pattern, granted) for pattern in patterns([*lists.static, *lists.dynamic])):
+            return False
+    return True

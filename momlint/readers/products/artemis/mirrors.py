@@ -12,11 +12,11 @@ from typing import Final, Literal, NamedTuple, TypeAlias
 
 from momlint.base.components import connected
 from momlint.model.network.model import End, Route
+from momlint.readers.products.artemis.brokers import ArtemisBrokers
 from momlint.readers.products.artemis.clusters import Carried
-from momlint.readers.products.artemis.ends import ArtemisBrokers
 from momlint.readers.products.artemis.model import BY_CLUSTER
+from momlint.readers.products.artemis.policies import QueueNames
 from momlint.readers.products.artemis.prefixes import NOTHING, AddressSet
-from momlint.readers.products.artemis.queues import QueueNames
 from momlint.readers.products.builder import BrokerBuilder
 
 _Kind: TypeAlias = Literal["cluster", "mirror", "queue", "chained queue"]
