@@ -5,10 +5,17 @@ analysers, `momlint.checking.verdict` decides the verdict, and `momlint.checking
 hold a pass, which adjusts the result of one input.
 """
 
-from momlint.checking.analysing import open_input
 from momlint.checking.merging import merge, report_of_problems
 from momlint.checking.options import STDIN, Options
-from momlint.checking.pipeline import analyse_and_adjust, lint_bytes, lint_stdin, lint_unit, lint_units, report_on
+from momlint.checking.pipeline import (
+    analyse_and_adjust,
+    lint_bytes,
+    lint_stdin,
+    lint_unit,
+    lint_units,
+    open_input,
+    report_on,
+)
 from momlint.checking.results import FileResult, guarded, undecided_file
 from momlint.model.units import Unit
 from momlint.prove.interface import FleetServices, Tables

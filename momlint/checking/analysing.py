@@ -17,14 +17,12 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import replace
-from functools import partial
 from typing import TYPE_CHECKING
 
-from momlint.base.access import reason
-from momlint.base.clock import listening, with_timer_paused
+from momlint.base.clock import listening
 from momlint.base.errors import InternalError, ReplayError
 from momlint.base.nouns import BROKER, Noun
-from momlint.base.phrasing import counted, phrase
+from momlint.base.phrasing import counted
 from momlint.base.rule_files import rule_paths, traits_of
 from momlint.checking.options import Options, covers
 from momlint.checking.precedence import CandidateFinding, settle
@@ -32,7 +30,6 @@ from momlint.checking.results import (
     FileResult,
     Suppressions,
     TopologyFindings,
-    UnreadableInput,
     add_counts,
     add_problem,
     add_proof,
@@ -62,9 +59,8 @@ from momlint.findings import (
 from momlint.findings.catalogue import selector_of
 from momlint.findings.citations import citation
 from momlint.findings.verdict import Limit, Property
-from momlint.model.units import Unit, file_count, first_file
 from momlint.prove.interface import Acceptance, Analysis, FleetServices, Outcome, Request
-from momlint.rules.analysers import analysers_of, complete
+from momlint.rules.analysers import analysers_of
 from momlint.rules.structure import empty_promises
 
 if TYPE_CHECKING:
@@ -433,34 +429,3 @@ class ReportedErrors:
         if loaded.configuration is None:
             return True
         return finding.file not in loaded.kinds and any(source.file == finding.file for source in loaded.sources)
-
-
-def open_input(unit: Unit, options: Options, services: FleetServices) -> Opened:
-    """Open a topology file or a deployment. Raise `UnreadableInput` or `ReadTimeout` if that fails."""
-    from momlint.checking.reading import open_unit  # The hook loads no parser if no changed file matters.
-
-    try:
-        if not isinstance(unit, str):
-            workspace = options.workspace()
-            return workspace.in_time(partial(open_unit, unit, workspace), file_count(unit))
-        data = options.access(unit).read(unit)
-    except OSError as error:
-        raise UnreadableInput(phrase("input-failed", file=first_file(unit), why=reason(error))) from error
-    return open_content(data, unit, options, services)
-
-
-def open_content(data: bytes, file: str, options: Options, services: FleetServices) -> Opened:
-    """Open the content of a file with its includes and recovery tables. Raise `ReadTimeout` if that takes too long."""
-    from momlint.checking.reading import open_bytes
-
-    workspace = options.workspace()
-    read_tables = partial(_read_tables, options=options, services=services)
-    read = partial(open_bytes, data, file, options.access(file), read_tables, settings=workspace)
-    # A manifest lists at most one broker's file on each line.
-    return workspace.in_time(read, data.count(b"\n"))
-
-
-def _read_tables(loaded: LoadedTopology, options: Options, services: FleetServices) -> str | None:
-    # Recovery tables are read in linear time and can be very large, so only an explicit limit applies to them.
-    read = partial(complete, loaded, services)
-    return read() if options.timeout else with_timer_paused(read)

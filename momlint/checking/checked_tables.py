@@ -5,12 +5,11 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.base.table_limit import Dependent
-from momlint.checking.analysing import open_input
 from momlint.checking.large_tables.check import check_classes
 from momlint.checking.large_tables.commands import sample_of
 from momlint.checking.large_tables.rows import require_plain_run, with_reason
 from momlint.checking.large_tables.slices import Catalogue, Unreadable
-from momlint.checking.pipeline import ALONE, analyse_and_adjust, run_pipeline
+from momlint.checking.pipeline import ALONE, analyse_and_adjust, open_input, run_pipeline
 
 if TYPE_CHECKING:
     from momlint.checking.options import Options

@@ -21,8 +21,10 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import closing, nullcontext
 from functools import partial
-from typing import Final, Protocol, TypeAlias
+from typing import TYPE_CHECKING, Final, Protocol, TypeAlias
 
+from momlint.base.access import reason
+from momlint.base.clock import with_timer_paused
 from momlint.base.fingerprints import traced
 from momlint.base.phrasing import counted, phrase
 from momlint.base.spreading import spread
@@ -37,14 +39,25 @@ from momlint.checking.adjusting import (
     locate_findings,
     offer_allowing_duplicates,
 )
-from momlint.checking.analysing import open_content, open_input
 from momlint.checking.merging import merge
 from momlint.checking.options import Options
-from momlint.checking.results import FileResult, guarded, suppresses_undelivered, undecided_file, with_understanding
+from momlint.checking.results import (
+    FileResult,
+    UnreadableInput,
+    guarded,
+    suppresses_undelivered,
+    undecided_file,
+    with_understanding,
+)
 from momlint.findings import Report, Severity
 from momlint.model.opened import Opened
-from momlint.model.units import Unit, first_file
+from momlint.model.units import Unit, file_count, first_file
 from momlint.prove.interface import FleetServices
+from momlint.rules.analysers import complete
+
+if TYPE_CHECKING:
+    from momlint.model.topology.load import LoadedTopology
+
 
 #: Builds the report from the results of all units.
 Finish: TypeAlias = Callable[[Iterable[FileResult], Options], Report]
@@ -254,3 +267,34 @@ def lead_to_conflict_markers(
     from momlint.checking.advice import conflicts
 
     return conflicts.lead_to_conflict_markers(result, opened, options, services)
+
+
+def open_input(unit: Unit, options: Options, services: FleetServices) -> Opened:
+    """Open a topology file or a deployment. Raise `UnreadableInput` or `ReadTimeout` if that fails."""
+    from momlint.checking.reading import open_unit  # The hook loads no parser if no changed file matters.
+
+    try:
+        if not isinstance(unit, str):
+            workspace = options.workspace()
+            return workspace.in_time(partial(open_unit, unit, workspace), file_count(unit))
+        data = options.access(unit).read(unit)
+    except OSError as error:
+        raise UnreadableInput(phrase("input-failed", file=first_file(unit), why=reason(error))) from error
+    return open_content(data, unit, options, services)
+
+
+def open_content(data: bytes, file: str, options: Options, services: FleetServices) -> Opened:
+    """Open the content of a file with its includes and recovery tables. Raise `ReadTimeout` if that takes too long."""
+    from momlint.checking.reading import open_bytes
+
+    workspace = options.workspace()
+    read_tables = partial(_read_tables, options=options, services=services)
+    read = partial(open_bytes, data, file, options.access(file), read_tables, settings=workspace)
+    # A manifest lists at most one broker's file on each line.
+    return workspace.in_time(read, data.count(b"\n"))
+
+
+def _read_tables(loaded: LoadedTopology, options: Options, services: FleetServices) -> str | None:
+    # Recovery tables are read in linear time and can be very large, so only an explicit limit applies to them.
+    read = partial(complete, loaded, services)
+    return read() if options.timeout else with_timer_paused(read)

@@ -11,9 +11,8 @@ from functools import cache
 from typing import TYPE_CHECKING
 
 from momlint.base.old_files import is_old, old_name, plain_name
-from momlint.checking.analysing import open_input
 from momlint.checking.options import covers
-from momlint.checking.pipeline import ALONE
+from momlint.checking.pipeline import ALONE, open_input
 from momlint.checking.suppressions import CHANGE_RULES
 from momlint.findings import RENAMED_RULES, Finding, Position, Related, Span
 from momlint.model.network.comments import suppressions_of

@@ -21,11 +21,10 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import phrase
-from momlint.checking.analysing import open_input
 from momlint.checking.base_revision import BaseCopy, names_in
 from momlint.checking.merging import reported_alone, verdict_alone
 from momlint.checking.options import Options
-from momlint.checking.pipeline import ALONE, analyse_and_adjust
+from momlint.checking.pipeline import ALONE, analyse_and_adjust, open_input
 from momlint.checking.results import FileResult, add_problem, guarded
 from momlint.checking.suppressions import configured_severity, selectors_of
 from momlint.checking.units import units_of

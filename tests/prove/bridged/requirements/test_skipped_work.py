@@ -11,7 +11,7 @@ import pytest
 
 from bench.topologies.bench_estates import estate_text
 from momlint.checking import Options, report_on
-from momlint.checking.analysing import open_input
+from momlint.checking.pipeline import open_input
 from momlint.model.bridged.form import net_of
 from momlint.prove.bridged.failures import single_failures, survival
 from momlint.prove.bridged.loops.search import Outcomes
