@@ -48,11 +48,16 @@ def main() -> None:
         retail.mkdir()
         write_estate(retail, "retail", has_mistake=True)
         momlint("view", "-q", "topology.yaml", "-o", "case.html", folder=retail)
-        momlint("view", "-q", "examples/aws", "-o", str(aws))
-        momlint("view", "-q", "examples/triangle/topology.yaml", "--svg", "--scenario", "2", "--from", "1",
+        momlint("view", "-q", "examples/products/aws", "-o", str(aws))
+        momlint("view", "-q", "examples/topologies/triangle/topology.yaml", "--svg", "--scenario", "2", "--from", "1",
                 "--to", "2", "-o", str(IMAGES / "view-triangle.svg"))  # fmt: skip
         momlint(
-            "view", "-q", "examples/requirements/topology.yaml", "--svg", "-o", str(IMAGES / "view-requirements.svg")
+            "view",
+            "-q",
+            "examples/formats/requirements/topology.yaml",
+            "--svg",
+            "-o",
+            str(IMAGES / "view-requirements.svg"),
         )
         browser = open_browser(1400, 900)
         try:

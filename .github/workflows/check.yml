@@ -45,4 +45,4 @@ jobs:
           persist-credentials: false
       - uses: ./
         with:
-          paths: examples/retail
+          paths: examples/topologies/retail

@@ -20,7 +20,7 @@ from momlint.tools.simulation.delivery import run
 from momlint.tools.simulation.scripts import ScriptNames, Step, read_script
 from momlint.tools.simulation.sites import POLICIES, DeliveryOutcome, SimulatedDesign, setting_of
 
-REPORT = Path(__file__).parents[2] / "examples" / "sites" / "report"
+REPORT = Path(__file__).parents[2] / "examples" / "protocols" / "sites" / "report"
 SCRIPTS = ("one-publisher", "two-publishers", "three-publishers")
 
 

@@ -44,7 +44,7 @@ from momlint.tools.simulation.routers import (
 )
 from momlint.tools.simulation.scripts import FailingElement, Incident, read_faults
 
-EXAMPLES = Path(__file__).parents[2] / "examples" / "simulation"
+EXAMPLES = Path(__file__).parents[2] / "examples" / "topologies" / "simulation"
 BROKERS = 32
 FEW, MANY = 3, 10
 

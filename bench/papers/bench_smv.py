@@ -147,7 +147,7 @@ def topics() -> None:
     from momlint.solvers.routed.smv import render_overlay
     from momlint.source import read_source
 
-    path = ROOT / "examples" / "fifty-brokers" / "topology.yaml"
+    path = ROOT / "examples" / "topologies" / "fifty-brokers" / "topology.yaml"
     (loaded,) = load_source(read_source(path.read_bytes(), str(path)))
     assert loaded.topology is not None
     whole, names = build_overlay(loaded.topology), names_of(loaded.topology)

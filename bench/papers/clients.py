@@ -18,10 +18,10 @@ CASES = {
 
 def reproduce(_settings: Settings) -> Iterator[Result]:
     """Yield a consequence of the paper's Notify rule, and then the verdict of each example."""
-    is_late = any(error.code == "MOM851" for error in errors("clients/snapshot-race.yaml"))
+    is_late = any(error.code == "MOM851" for error in errors("protocols/clients/snapshot-race.yaml"))
     yield compared("2", "Notify reaches the subscribers in", "the snapshot", "the snapshot" if is_late else "the list")
     for example, subject in CASES.items():
-        faults = errors(f"clients/{example}.yaml")
+        faults = errors(f"protocols/clients/{example}.yaml")
         if any(error.code != "MOM851" for error in faults):
             yield compared("3", subject, "decided", ", ".join(error.rule for error in faults))
             continue

@@ -12,7 +12,7 @@ from bench.papers.results import Result, Settings, compared
 from momlint.model.routed.super_paths import super_paths
 from momlint.prove.routed.next_hops.build import build_overlay
 
-FIFTY = "fifty-brokers/topology.yaml"
+FIFTY = "topologies/fifty-brokers/topology.yaml"
 
 
 def reproduce(settings: Settings) -> Iterator[Result]:
@@ -21,9 +21,12 @@ def reproduce(settings: Settings) -> Iterator[Result]:
     yield from _sub_paths(settings)
     yield compared("V", "path from 1 to 13", "1 16 17 13", spaced(path(FIFTY, "1", "13")))
     yield compared("VI", "path from 12 to 18", "12 14 13 17 18", spaced(path(FIFTY, "12", "18")))
-    links = (f"{error.data['broker']}-{error.data['via']}" for error in errors("fifty-brokers/link-13-17-failed.yaml"))
+    links = (
+        f"{error.data['broker']}-{error.data['via']}"
+        for error in errors("topologies/fifty-brokers/link-13-17-failed.yaml")
+    )
     yield compared("Figure 4", "located link", "13-17", spaced(links))
-    brokers = (error.data["broker"] for error in errors("fifty-brokers/broker-17-without-tables.yaml"))
+    brokers = (error.data["broker"] for error in errors("topologies/fifty-brokers/broker-17-without-tables.yaml"))
     yield compared("Figure 5", "located broker", "17", spaced(brokers))
 
 

@@ -36,7 +36,9 @@ def reproduce(settings: Settings) -> Iterator[Result]:
 
 def _triangle() -> Iterator[Result]:
     """Plan the triangle from its links alone, without the colours and tables that the example declares."""
-    triangle = replace(topology("triangle/topology.yaml"), colours=(), colours_declared=False, recovery_rows=None)
+    triangle = replace(
+        topology("topologies/triangle/topology.yaml"), colours=(), colours_declared=False, recovery_rows=None
+    )
     planned = plan(triangle)
     links = [f"{link.tail + 1}-{link.head + 1}" for link in triangle.links]
     failures = (spaced(links[link] for link in colour.failure.links) or "none" for colour in planned.colours)

@@ -16,7 +16,7 @@ ROUTINGS, ORDERS = ("flooding", "filtering"), ("none", "fifo", "total")
 
 def reproduce(settings: Settings) -> Iterator[Result]:
     """Yield the results in the order of the report."""
-    blocks = any(error.code == "MOM822" for error in errors("sites/seven-sites-starving.yaml"))
+    blocks = any(error.code == "MOM822" for error in errors("protocols/sites/seven-sites-starving.yaml"))
     yield compared("3.3.2", "filtering with one shared counter", "blocks", "blocks" if blocks else "delivers")
     yield from _without_crash(settings)
     yield from _with_crash(settings)

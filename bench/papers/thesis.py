@@ -15,7 +15,7 @@ from momlint.model.routed.super_paths import super_paths
 from momlint.plan.recovery.tables import plan
 from momlint.prove.routed.next_hops.build import build_overlay
 
-SIX, FAILED = "six-brokers/topology.yaml", "six-brokers/broker-1-failed.yaml"
+SIX, FAILED = "topologies/six-brokers/topology.yaml", "topologies/six-brokers/broker-1-failed.yaml"
 #: Table 5-4: the publisher and the subscribers of each topic while broker 1 is down.
 MOVED_TOPICS = {"A": "2 to 2 5", "B": "3 to 4", "C": "5 to 3 6", "D": "6 to 3"}
 
@@ -26,15 +26,17 @@ def reproduce(settings: Settings) -> Iterator[Result]:
     yield from _six_brokers()
     yield from _rendering(settings)
     yield from _sub_paths()
-    yield compared("6.4", "triangle: delivery in every colour", "holds", verdict("triangle/topology.yaml"))
+    yield compared("6.4", "triangle: delivery in every colour", "holds", verdict("topologies/triangle/topology.yaml"))
     yield from _table_sizes(settings)
     yield from outage(settings, "6.3.2", "long-outage", 150.0, "thesis, Figures 6-15 to 6-17")
 
 
 def _three_brokers() -> Iterator[Result]:
-    yield compared("5.1.2", "clients move, match and return", "holds", verdict("three-brokers/topology.yaml"))
+    yield compared(
+        "5.1.2", "clients move, match and return", "holds", verdict("topologies/three-brokers/topology.yaml")
+    )
     # The printed formula holds, because no run meets its premise. That is another error.
-    refutations = (finding for finding in errors("three-brokers/slip.yaml") if finding.rule == "spec-false")
+    refutations = (finding for finding in errors("topologies/three-brokers/slip.yaml") if finding.rule == "spec-false")
     false = {finding.data["specification"] for finding in refutations}
     printed, bracketed = ("fails" if name in false else "holds" for name in ("as-printed", "with-brackets"))
     yield compared("5.1.2", "failover formula as printed", "holds", printed)
@@ -50,7 +52,9 @@ def _six_brokers() -> Iterator[Result]:
         ends = f"{paths[0][0]} to {spaced(brokers[-1] for brokers in paths)}"
         yield compared("Table 5-4", f"topic {topic.name} without broker 1", MOVED_TOPICS[topic.name], ends)
     yield compared("5.2.2", "delivery after the split failover", "holds", verdict(FAILED))
-    walks = (spaced(finding.witness.walk) for finding in errors("six-brokers/misrouted.yaml") if finding.witness)
+    walks = (
+        spaced(finding.witness.walk) for finding in errors("topologies/six-brokers/misrouted.yaml") if finding.witness
+    )
     yield compared("5.2.5", "counterexample for a wrong route", "1 2 4 6", ", ".join(walks))
 
 

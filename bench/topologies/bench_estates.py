@@ -2,10 +2,10 @@
 
     python -m bench.topologies.bench_estates [ESTATE...] [--sizes 0.1,1,10] [--limit 120] [--before OTHER_CHECKOUT]
 
-Each file in ``bench/estates`` and ``examples/estates`` follows a published design of a broker network, with invented
-names and sizes. A size multiplies the number of leaves. Each row is one run of `momlint check --no-cache --jobs 1`,
-with its CPU seconds and peak memory. `to smaller` divides both by those of the previous size, and `to sound` divides
-the time of the mistake by that of the sound estate.
+Each file in ``bench/estates`` and ``examples/topologies/estates`` follows a published design of a broker network, with
+invented names and sizes. A size multiplies the number of leaves. Each row is one run of `momlint check --no-cache
+--jobs 1`, with its CPU seconds and peak memory. `to smaller` divides both by those of the previous size, and `to sound`
+divides the time of the mistake by that of the sound estate.
 
 With --before, both versions also check the long form of each sound estate, which has no selectors. It leaves out
 `never_others` and the entries with `topic`, because version 0.4.0 cannot state them.
@@ -44,12 +44,12 @@ class Estate(NamedTuple):
 
 
 ESTATES = {
-    "weather": Estate("001..100", "to: [global-3, global-4]", "to: global-3", "examples/estates"),
+    "weather": Estate("001..100", "to: [global-3, global-4]", "to: global-3", "examples/topologies/estates"),
     "shops": Estate("001..700", 'filter: "orders.', 'filter: "order.'),
     "buses": Estate("001..300", 'screen/#", strip: "{op}/city/{n}/"', 'screen/#", strip: "{op}/city/"'),
     "ring": Estate("01..10", "max_hops: 5", "max_hops: 4"),
     "vans": Estate("0001..1000", "kind: leaf}", "kind: leaf, topics: [fleet.state]}"),
-    "routers": Estate("01..33", '"pop-{z}-{p}-*"]', '"pop-{z}-{p}-a"]', "examples/estates"),
+    "routers": Estate("01..33", '"pop-{z}-{p}-*"]', '"pop-{z}-{p}-a"]', "examples/topologies/estates"),
 }
 
 

@@ -4,7 +4,7 @@
 
 A case is a shape of `bench.topologies.irregular`, or one of these:
 
-    variants   ``examples/estates/routers.yaml`` with one more line
+    variants   ``examples/topologies/estates/routers.yaml`` with one more line
     commands   `trace`, `why`, `plan` and `--certificate` on that file
     mesh       ``bench/estates/deduplicated-mesh.yaml``, with both engines and with the graph engine
 

@@ -20,7 +20,7 @@ from momlint.model.topology import Topology, load_source
 from momlint.source import read_source
 from tests.support.budget import SCALE
 from tests.support.commands import Run
-from tests.support.paths import CHECKOUT
+from tests.support.paths import EXAMPLE_FOLDERS
 
 GRAPHML = """<?xml version="1.0" encoding="UTF-8"?>
 <graphml xmlns="http://graphml.graphdrawing.org/xmlns">
@@ -151,7 +151,9 @@ def test_random_round_trip(seed: int) -> None:
 
 
 @pytest.mark.parametrize(
-    "file", sorted((CHECKOUT / "examples").glob("*/topology.yaml")), ids=lambda path: path.parent.name
+    "file",
+    [file for folder in EXAMPLE_FOLDERS.values() for file in folder.glob("topology.yaml")],
+    ids=lambda path: path.parent.name,
 )
 def test_example_round_trip(file: Path, folder: Path, run: Run) -> None:
     rendered = run("render", str(file), "--to", "graphml", "-o", "x.graphml")

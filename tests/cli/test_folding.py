@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-from pathlib import Path
 
 import pytest
 
@@ -11,7 +10,7 @@ from momlint.checking import Options, lint_unit, merge
 from momlint.report import render
 from momlint.report.folding import folded
 from tests.support.commands import Run
-from tests.support.paths import CHECKOUT
+from tests.support.paths import CHECKOUT, EXAMPLE_FOLDERS
 from tests.support.verdicts import verdict_in
 
 EXAMPLES = CHECKOUT / "examples"
@@ -36,7 +35,7 @@ def test_nothing_is_wider_than_the_terminal(name: str, monkeypatch: pytest.Monke
     """Wrapping keeps the words of every message in the examples."""
     monkeypatch.chdir(EXAMPLES.parent)
     options = Options(engine="graph")
-    files = sorted(str(path) for path in Path("examples", name).glob("*.yaml"))
+    files = sorted(str(path.relative_to(CHECKOUT)) for path in EXAMPLE_FOLDERS[name].glob("*.yaml"))
     report = merge([lint_unit(file, options) for file in files], options)
     narrow = render("text", report, width=COLUMNS).text
     assert max(map(len, narrow.splitlines())) <= COLUMNS
@@ -50,7 +49,7 @@ def test_nothing_is_wider_than_the_terminal(name: str, monkeypatch: pytest.Monke
 @pytest.mark.slow
 def test_the_fifty_brokers_are_at_most_fifty_lines(path: str, run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(EXAMPLES.parent)
-    ran = run("check", f"examples/fifty-brokers/{path}")
+    ran = run("check", f"examples/topologies/fifty-brokers/{path}")
     assert len(ran.out.splitlines()) <= 50
     assert ran.code == 0 or ran.out.startswith("error[")
 
@@ -59,7 +58,7 @@ def test_the_fifty_brokers_are_at_most_fifty_lines(path: str, run: Run, monkeypa
 def test_errors_come_first_and_five_notes_follow(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     """Each of the four faulty topologies gets a snippet, and five notes follow."""
     monkeypatch.chdir(EXAMPLES.parent)
-    ran = run("check", "examples/fifty-brokers", "--select", "MOM")
+    ran = run("check", "examples/topologies/fifty-brokers", "--select", "MOM")
     lines = ran.out.splitlines()
     heads = [line.partition(" ")[0] for line in lines if line.startswith(("error", "warning", "note"))]
     assert heads == ["error[MOM304]", "error[MOM303]", "error[MOM304]", "error[MOM303]", *["note[MOM501]"] * 5]
@@ -71,7 +70,7 @@ def test_errors_come_first_and_five_notes_follow(run: Run, monkeypatch: pytest.M
 @pytest.mark.slow
 def test_a_trace_fits_too(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(EXAMPLES.parent)
-    arguments = ("trace", "examples/fifty-brokers/topology.yaml", "--from", "1", "--to", "13")
+    arguments = ("trace", "examples/topologies/fifty-brokers/topology.yaml", "--from", "1", "--to", "13")
     wide = run(*arguments).out.splitlines()
     monkeypatch.setattr("momlint.cli.queries.trace.columns", lambda: COLUMNS)
     narrow = run(*arguments).out.splitlines()
@@ -80,5 +79,5 @@ def test_a_trace_fits_too(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     assert narrow[1] == wide[1][: len(narrow[1]) - 3] + "..."
     monkeypatch.setattr("momlint.cli.queries.trace.columns", lambda: 60)
     assert [line.split("  ")[-1].strip() for line in run(*arguments).out.splitlines()[1:4]] == [
-        f"examples/fifty-brokers/topology.yaml:{place}" for place in ("173:38", "226:12", "229:16")
+        f"examples/topologies/fifty-brokers/topology.yaml:{place}" for place in ("173:38", "226:12", "229:16")
     ]

@@ -14,7 +14,7 @@ from tests.readers.inputs.packagings.workloads import PRODUCTS, compose
 from tests.support.paths import CHECKOUT, TESTS
 from tests.support.repositories import write
 
-TRIANGLE = CHECKOUT / "examples" / "triangle" / "topology.yaml"
+TRIANGLE = CHECKOUT / "examples" / "topologies" / "triangle" / "topology.yaml"
 SHOP = TESTS / "journeys" / "shop"
 
 pytestmark = pytest.mark.slow
@@ -42,7 +42,7 @@ def test_a_topology_loads_no_packaging() -> None:
 
 
 def test_the_first_example_loads_no_product_and_no_pass_about_deployments() -> None:
-    loaded = loaded_by_check(TRIANGLE.parents[1] / "first" / "topology.yaml")
+    loaded = loaded_by_check(TRIANGLE.parents[2] / "first" / "topology.yaml")
     unused = "momlint.readers.products", "momlint.readers.checks", "momlint.deployments"
     assert [module for module in loaded if module.startswith(unused)] == []
 

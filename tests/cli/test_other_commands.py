@@ -433,7 +433,7 @@ def test_a_small_check_loads_no_more_than_it_needs(folder: Path) -> None:
 def test_a_check_of_the_triangle_loads_no_more_than_it_needs() -> None:
     """The example has colours, recovery tables, budgets and a specification. It also reads pyproject.toml."""
     heavy = HEAVY | SPARED - {"tomllib"}
-    triangle = str(CHECKOUT / "examples" / "triangle" / "topology.yaml")
+    triangle = str(CHECKOUT / "examples" / "topologies" / "triangle" / "topology.yaml")
     assert not modules_after("check", triangle, "--engine", "graph", "-q") & (heavy | NATIVE)
     assert not modules_after("check", triangle, "-q") & (heavy - {"z3", "jinja2"})
 

@@ -45,7 +45,7 @@ def test_a_file_that_is_saved_meanwhile_is_kept(
 ) -> None:
     write({"ring.yaml": RING, "known.txt": ""})
     for name in ("north.conf", "south.conf"):
-        shutil.copy(CHECKOUT / "examples" / "bridges" / name, name)
+        shutil.copy(CHECKOUT / "examples" / "products" / "bridges" / name, name)
     saved = {name: Path(name).read_text() + "# saved\n" for name in os.listdir()}
     real_step = pkgutil.resolve_name(step)
 

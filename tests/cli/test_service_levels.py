@@ -256,7 +256,7 @@ def test_availability_counts_the_loss_in_a_colour_of_another_level():
 
 @slow
 def test_a_simulation_has_the_colours_of_an_entry():
-    folder = CHECKOUT / "examples" / "simulation"
+    folder = CHECKOUT / "examples" / "topologies" / "simulation"
     in_file = (folder / "busy.yaml").read_text()
     in_entry = in_file.replace("}\nfailures: {tolerate: {links: 1}}", ", tolerate: {links: 1}}")
     assert "\nfailures:" not in in_entry

@@ -190,7 +190,7 @@ def test_the_note_is_at_the_inventory_of_a_deployment():
 
 
 def test_a_store_that_leaves_the_sheet_and_the_inventory_is_shown_there():
-    shutil.copytree(CHECKOUT / "examples/retail", ".", dirs_exist_ok=True)
+    shutil.copytree(CHECKOUT / "examples/topologies/retail", ".", dirs_exist_ok=True)
     commit()
     edit("stores.csv", "cork,eu-west,10,15\n", "")
     edit("deploy/inventory.yml", "    store-cork: {region: eu-west}\n", "")

@@ -126,7 +126,7 @@ def test_an_unprotected_broker_is_an_exception():
 
 
 def test_the_topology_file_of_a_deployment_is_compared():
-    shutil.copytree(Path(__file__).parents[2] / "examples" / "retail", ".", dirs_exist_ok=True)
+    shutil.copytree(Path(__file__).parents[2] / "examples" / "topologies" / "retail", ".", dirs_exist_ok=True)
     commit()
     edit("topology.yaml", "{links: 1}, ", "")
     assert weaker_promises() == ["`tolerate` no longer covers the loss of any link"]

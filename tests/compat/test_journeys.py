@@ -108,7 +108,7 @@ def test_a_finding_that_moved_from_the_host_to_the_port_stays_accepted() -> None
 
 
 def test_per_file_ignores_apply_to_an_embedded_configuration() -> None:
-    shutil.copytree(CHECKOUT / "examples/kubernetes", ".", dirs_exist_ok=True)
+    shutil.copytree(CHECKOUT / "examples/formats/kubernetes", ".", dirs_exist_ok=True)
     assert [finding.code for finding in check('per-file-ignores = {"other.yaml" = ["MOM801"]}').findings] == ["MOM801"]
     report = check('per-file-ignores = {"edge.yaml" = ["MOM801"]}')
     assert (report.findings, report.verdict.status) == ([], "not-proved")

@@ -65,7 +65,7 @@ def test_a_bash_block_runs(block: str, tmp_path: Path) -> None:
     program.chmod(0o755)
     folder = tmp_path / "work"
     for place in ("estates", "overlays", "deploy"):
-        shutil.copytree(CHECKOUT / "examples" / "triangle", folder / place)
+        shutil.copytree(CHECKOUT / "examples" / "topologies" / "triangle", folder / place)
     done = subprocess.run(
         ["bash", "-euo", "pipefail", "-c", block],
         cwd=folder,

@@ -28,7 +28,7 @@ _LINK = re.compile(r"\[[^\]]*\]\(([^)\s]+)\)")
 def test_a_command_prints_what_is_shown(block: str, tmp_path: Path, here: Run) -> None:
     shutil.copytree(CHECKOUT / "examples", tmp_path / "examples")
     wanted = commands(block)
-    if any("examples/helm" in command for command, _ in wanted):
+    if any("examples/formats/helm" in command for command, _ in wanted):
         require_renderers()
     assert wanted, "a console block begins with `$ `"
     for command, shown in wanted:

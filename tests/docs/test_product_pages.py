@@ -118,7 +118,7 @@ def test_each_retention_can_have_its_own_link(tmp_path: Path) -> None:
     ],
 )
 def test_one_hop_repairs_a_full_mesh(example: str, old: str, new: str, tmp_path: Path) -> None:
-    folder = shutil.copytree(CHECKOUT / "examples" / example, tmp_path / example)
+    folder = shutil.copytree(CHECKOUT / "examples" / "products" / example, tmp_path / example)
     for file in folder.iterdir():
         file.write_text(file.read_text(encoding="utf-8").replace(old, new), encoding="utf-8")
     assert outcome(folder) == ("proved", set())

@@ -24,19 +24,19 @@ from tests.support.timing import HANG_SECONDS
 from tests.support.verdicts import proved_routes, verdict_in, without_engines
 
 GOOD = [
-    "six-brokers/topology.yaml",
-    "triangle/topology.yaml",
-    "fifty-brokers/topology.yaml",
+    "topologies/six-brokers/topology.yaml",
+    "topologies/triangle/topology.yaml",
+    "topologies/fifty-brokers/topology.yaml",
     "real-networks/abilene.yaml",
     "real-networks/nobel-germany.yaml",
     "real-networks/geant2012.yaml",
 ]
 BAD = [
-    "six-brokers/misrouted.yaml",
-    "fifty-brokers/link-13-17-failed.yaml",
-    "fifty-brokers/broker-17-failed.yaml",
-    "fifty-brokers/rows-13-17-missing.yaml",
-    "fifty-brokers/broker-17-without-tables.yaml",
+    "topologies/six-brokers/misrouted.yaml",
+    "topologies/fifty-brokers/link-13-17-failed.yaml",
+    "topologies/fifty-brokers/broker-17-failed.yaml",
+    "topologies/fifty-brokers/rows-13-17-missing.yaml",
+    "topologies/fifty-brokers/broker-17-without-tables.yaml",
 ]
 
 ESTATES = {
@@ -46,41 +46,41 @@ ESTATES = {
     "designs/mosquitto.yaml": 6,
     "designs/nats-zones.yaml": 4,
     "designs/rabbitmq-zones.yaml": 2,
-    "service-levels/topology.yaml": 15,
-    "registry/topology.yaml": 5,
-    "estates/routers.yaml": 2108,
-    "estates/weather.yaml": 209,
-    "retail/topology.yaml": 16,
+    "topologies/service-levels/topology.yaml": 15,
+    "topologies/registry/topology.yaml": 5,
+    "topologies/estates/routers.yaml": 2108,
+    "topologies/estates/weather.yaml": 209,
+    "topologies/retail/topology.yaml": 16,
 }
 
 #: See test_takeover.py, test_specifications.py, test_clients.py, test_sites.py, tests/rules/custom and
 #: tests/prove/bridged/test_examples.py.
 ELSEWHERE = [
     "first/topology.yaml",
-    "qpid/topology.yaml",
-    "sites/seven-sites.yaml",
-    "sites/report/crash.yaml",
-    "simulation/six-brokers.yaml",
-    "simulation/naive.yaml",
-    "simulation/busy.yaml",
-    "sites/report/six-sites-1.yaml",
-    "sites/report/six-sites-2.yaml",
-    "sites/report/six-sites-3.yaml",
-    "sites/report/three-sites-1.yaml",
-    "sites/report/three-sites-2.yaml",
-    "sites/report/three-sites-3.yaml",
-    "sites/seven-sites-starving.yaml",
-    "sites/take-over.yaml",
-    *(f"clients/{path.name}" for path in sorted((EXAMPLES / "clients").glob("*.yaml"))),
-    *(f"own-rules/momlint-rules/{name}.yaml" for name in ("gold", "pii", "walks")),
-    "own-rules/topology.yaml",
-    "relayed/growing.yaml",
-    "relayed/plant.yaml",
-    "ring/topology.yaml",
-    "six-brokers/broker-1-failed.yaml",
-    "six-brokers/wildcards.yaml",
-    "three-brokers/slip.yaml",
-    "three-brokers/topology.yaml",
+    "products/qpid/topology.yaml",
+    "protocols/sites/seven-sites.yaml",
+    "protocols/sites/report/crash.yaml",
+    "topologies/simulation/six-brokers.yaml",
+    "topologies/simulation/naive.yaml",
+    "topologies/simulation/busy.yaml",
+    "protocols/sites/report/six-sites-1.yaml",
+    "protocols/sites/report/six-sites-2.yaml",
+    "protocols/sites/report/six-sites-3.yaml",
+    "protocols/sites/report/three-sites-1.yaml",
+    "protocols/sites/report/three-sites-2.yaml",
+    "protocols/sites/report/three-sites-3.yaml",
+    "protocols/sites/seven-sites-starving.yaml",
+    "protocols/sites/take-over.yaml",
+    *(f"protocols/clients/{path.name}" for path in sorted((EXAMPLES / "protocols/clients").glob("*.yaml"))),
+    *(f"topologies/own-rules/momlint-rules/{name}.yaml" for name in ("gold", "pii", "walks")),
+    "topologies/own-rules/topology.yaml",
+    "topologies/relayed/growing.yaml",
+    "topologies/relayed/plant.yaml",
+    "topologies/ring/topology.yaml",
+    "topologies/six-brokers/broker-1-failed.yaml",
+    "topologies/six-brokers/wildcards.yaml",
+    "topologies/three-brokers/slip.yaml",
+    "topologies/three-brokers/topology.yaml",
 ]
 
 
@@ -135,7 +135,7 @@ def test_a_good_example_has_no_finding(example: str) -> None:
     colours = (yaml.load((EXAMPLES / example).read_text(encoding="utf-8"), yaml.BaseLoader)).get("failures", {})
     # Only the specifications of failover and of large networks have no second engine.
     specifications = yaml.load((EXAMPLES / example).read_text(encoding="utf-8"), yaml.BaseLoader).get("specs", ())
-    if example in ("six-brokers/topology.yaml", "triangle/topology.yaml"):
+    if example in ("topologies/six-brokers/topology.yaml", "topologies/triangle/topology.yaml"):
         specifications = ()
     assert report["summary"].pop("confirmed") == report["summary"].pop("queries") - len(specifications) > 0
     assert report["summary"] == {
@@ -156,9 +156,13 @@ def test_a_good_example_has_no_finding(example: str) -> None:
 
 @pytest.mark.slow
 def test_misrouted_is_reported_at_the_route_of_broker_4() -> None:
-    finding = only_finding("six-brokers/misrouted.yaml")
+    finding = only_finding("topologies/six-brokers/misrouted.yaml")
     assert finding["code"] == "MOM303"
-    assert source_line("six-brokers/misrouted.yaml", finding["span"]["start"]["line"]).strip().startswith("6: [5, 6]")
+    assert (
+        source_line("topologies/six-brokers/misrouted.yaml", finding["span"]["start"]["line"])
+        .strip()
+        .startswith("6: [5, 6]")
+    )
     assert finding["witness"]["walk"] == ["1", "2", "4", "6"]
     assert finding["witness"]["destination"] == "5"
     assert finding["affected"] == {"topics": ["A"], "pairs": 1}
@@ -171,10 +175,10 @@ def test_misrouted_is_reported_at_the_route_of_broker_4() -> None:
 @pytest.mark.parametrize(
     ("example", "code", "names"),
     [
-        ("fifty-brokers/link-13-17-failed.yaml", "MOM304", r"13.{1,20}17|17.{1,20}13"),
-        ("fifty-brokers/broker-17-failed.yaml", "MOM304", r"broker `17`"),
-        ("fifty-brokers/rows-13-17-missing.yaml", "MOM303", r"13.{1,20}17|17.{1,20}13"),
-        ("fifty-brokers/broker-17-without-tables.yaml", "MOM303", r"broker `17`"),
+        ("topologies/fifty-brokers/link-13-17-failed.yaml", "MOM304", r"13.{1,20}17|17.{1,20}13"),
+        ("topologies/fifty-brokers/broker-17-failed.yaml", "MOM304", r"broker `17`"),
+        ("topologies/fifty-brokers/rows-13-17-missing.yaml", "MOM303", r"13.{1,20}17|17.{1,20}13"),
+        ("topologies/fifty-brokers/broker-17-without-tables.yaml", "MOM303", r"broker `17`"),
     ],
 )
 def test_each_fifty_broker_fault_is_reported_once(example: str, code: str, names: str) -> None:
@@ -198,7 +202,7 @@ def supers_of(path: Path) -> int:
     return int(super_paths_of(build_overlay(loaded.topology)).sum())
 
 
-@pytest.mark.parametrize("example", ["six-brokers/topology.yaml", "fifty-brokers/topology.yaml"])
+@pytest.mark.parametrize("example", ["topologies/six-brokers/topology.yaml", "topologies/fifty-brokers/topology.yaml"])
 @pytest.mark.slow
 def test_pair_and_super_path_counts_match_brute_force(example: str) -> None:
     topology = read(EXAMPLES / example)
@@ -214,12 +218,14 @@ def checked_by(example: str, engine: str, *options: str) -> tuple[int, str]:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("example", ["six-brokers/topology.yaml", "fifty-brokers/topology.yaml", *BAD])
+@pytest.mark.parametrize(
+    "example", ["topologies/six-brokers/topology.yaml", "topologies/fifty-brokers/topology.yaml", *BAD]
+)
 def test_both_engines_give_the_same_report(example: str) -> None:
     assert checked_by(example, "graph") == checked_by(example, "smt")
 
 
-@pytest.mark.parametrize("example", ["six-brokers/topology.yaml", "six-brokers/misrouted.yaml"])
+@pytest.mark.parametrize("example", ["topologies/six-brokers/topology.yaml", "topologies/six-brokers/misrouted.yaml"])
 @pytest.mark.slow
 def test_nusmv_gives_the_same_report(example: str) -> None:
     """NuSMV's verdicts lead to the same route, link or broker as those of the other engines."""
@@ -229,7 +235,7 @@ def test_nusmv_gives_the_same_report(example: str) -> None:
 @pytest.mark.release
 def test_super_paths_level_off_at_ten_thousand_topics(tmp_path: Path) -> None:
     """The super-path counts match brute force for three topic counts."""
-    script = EXAMPLES / "fifty-brokers/generate.py"
+    script = EXAMPLES / "topologies/fifty-brokers/generate.py"
     counts = []
     for topics in (100, 1000, 10000):
         path = tmp_path / f"{topics}.yaml"

@@ -97,7 +97,7 @@ def test_faulty_examples_give_the_expected_trace(example: str, engine: str) -> N
 
 def test_code_flows_follow_the_trace() -> None:
     """SARIF locates each client step at its definition, and each worker step at the property."""
-    _, printed = momlint("check", "--format", "sarif", "examples/clients/snapshot-race.yaml")
+    _, printed = momlint("check", "--format", "sarif", "examples/protocols/clients/snapshot-race.yaml")
     (result,) = json.loads(printed)["runs"][0]["results"]
     (flow,) = result["codeFlows"][0]["threadFlows"]
     assert [

@@ -15,7 +15,7 @@ from tests.examples.oracle import EXAMPLES, Topology, read, super_paths
 from tests.support.commands import without_progress
 from tests.support.timing import HANG_SECONDS
 
-FIFTY = EXAMPLES / "fifty-brokers"
+FIFTY = EXAMPLES / "topologies/fifty-brokers"
 
 
 def graph(topology: Topology) -> nx.Graph[str]:
@@ -38,7 +38,7 @@ def load(path: str) -> ModuleType:
 
 
 def test_six_brokers_has_the_published_tables() -> None:
-    topology = read(EXAMPLES / "six-brokers/topology.yaml")
+    topology = read(EXAMPLES / "topologies/six-brokers/topology.yaml")
     for here, there in itertools.permutations("123456", 2):
         if here in "13":
             expected = "2"
@@ -67,19 +67,22 @@ def test_six_brokers_has_the_published_tables() -> None:
 
 
 def test_six_brokers_all_pairs_arrive() -> None:
-    topology = read(EXAMPLES / "six-brokers/topology.yaml")
+    topology = read(EXAMPLES / "topologies/six-brokers/topology.yaml")
     assert topology.broken(list(itertools.permutations(topology.brokers, 2))) == []
     assert topology.walk("1", "5") == ("1", "2", "4", "5")
 
 
 def test_six_brokers_sub_paths_from_1_to_5() -> None:
-    topology = read(EXAMPLES / "six-brokers/topology.yaml")
+    topology = read(EXAMPLES / "topologies/six-brokers/topology.yaml")
     parts = [("1", "2"), ("1", "4"), ("2", "4"), ("2", "5"), ("4", "5")]
     assert super_paths(topology, [*parts, ("1", "5")]) == [("1", "5")]
 
 
 def test_six_brokers_misrouted_breaks_the_pair_1_5_only() -> None:
-    good, bad = read(EXAMPLES / "six-brokers/topology.yaml"), read(EXAMPLES / "six-brokers/misrouted.yaml")
+    good, bad = (
+        read(EXAMPLES / "topologies/six-brokers/topology.yaml"),
+        read(EXAMPLES / "topologies/six-brokers/misrouted.yaml"),
+    )
     assert bad.walk("1", "5") == ("1", "2", "4", "6")
     assert bad.broken() == [("1", "5")]
     assert (good.links, good.topics) == (bad.links, bad.topics)
@@ -102,7 +105,7 @@ SUPER_TABLES = {
 
 
 def test_triangle_has_the_published_recovery_tables() -> None:
-    topology = read(EXAMPLES / "triangle/topology.yaml")
+    topology = read(EXAMPLES / "topologies/triangle/topology.yaml")
     found = {
         broker: {(row["to"], row["via"], "".join(row["colours"])) for row in rows}
         for broker, rows in topology.raw["failures"]["recovery"].items()
@@ -112,7 +115,7 @@ def test_triangle_has_the_published_recovery_tables() -> None:
 
 @pytest.mark.parametrize(("colour", "gone"), [("1", None), ("2", ("1", "2")), ("3", ("1", "3")), ("4", ("2", "3"))])
 def test_triangle_paths_are_shortest_in_every_colour(colour: str, gone: tuple[str, str] | None) -> None:
-    topology = read(EXAMPLES / "triangle/topology.yaml")
+    topology = read(EXAMPLES / "topologies/triangle/topology.yaml")
     assert topology.raw["failures"]["colours"][colour] == ([f"{gone[0]}--{gone[1]}"] if gone else [])
     entries: dict[str, dict[str, str]] = {broker: {} for broker in topology.brokers}
     for broker, rows in topology.raw["failures"]["recovery"].items():
@@ -146,7 +149,7 @@ def names(text: str) -> list[str]:
     return found
 
 
-@pytest.mark.parametrize("script", ["fifty-brokers/generate.py", "real-networks/from_topohub.py"])
+@pytest.mark.parametrize("script", ["topologies/fifty-brokers/generate.py", "real-networks/from_topohub.py"])
 @pytest.mark.slow
 def test_generated_examples_are_up_to_date(script: str) -> None:
     done = subprocess.run(
@@ -253,7 +256,7 @@ def test_super_path_count_levels_off() -> None:
 
     Only some of the links were published, so the test compares the trend.
     """
-    script = load("fifty-brokers/generate.py")
+    script = load("topologies/fifty-brokers/generate.py")
     topology = read(FIFTY / "topology.yaml")
     counts = []
     for topics in (10, 50, 100, 500, 1000, 5000, 10000):

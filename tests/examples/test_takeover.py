@@ -9,8 +9,8 @@ import pytest
 from tests.examples.checking import check, momlint
 from tests.examples.oracle import EXAMPLES
 
-THREE = "three-brokers/topology.yaml"
-SIX = "six-brokers/broker-1-failed.yaml"
+THREE = "topologies/three-brokers/topology.yaml"
+SIX = "topologies/six-brokers/broker-1-failed.yaml"
 
 
 def test_three_brokers_are_clean() -> None:
@@ -43,7 +43,7 @@ def test_paths_after_failover(source: str, dest: str, walk: list[str]) -> None:
 
 def test_the_ring_has_one_note() -> None:
     """tests/rules/routed/test_mixed_colours.py lists the ring's transient loops."""
-    code, report = check("ring/topology.yaml")
+    code, report = check("topologies/ring/topology.yaml")
     assert (code, [finding["code"] for finding in report["findings"]]) == (0, ["MOM407"])
 
 

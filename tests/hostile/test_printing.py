@@ -16,7 +16,7 @@ from momlint.cli import main
 from tests.support.paths import CHECKOUT
 from tests.support.timing import HANG_SECONDS
 
-GOOD = str(CHECKOUT / "examples" / "triangle" / "topology.yaml")
+GOOD = str(CHECKOUT / "examples" / "topologies" / "triangle" / "topology.yaml")
 EVIL = "a\n::error::x\x1b[31m\u2028\u202e"
 #: The same text, escaped for YAML and TOML.
 WRITTEN = r"a\n::error::x\u001b[31m\u2028\u202e"
@@ -170,7 +170,9 @@ def test_a_full_disk_keeps_the_old_file(command: list[str], tmp_path: Path) -> N
         if name == "old.yaml":
             target.write_text("OLD")
         where = (
-            [str(CHECKOUT / "examples" / "fifty-brokers")] if command[0] == "check" else [GOOD][: command[0] == "plan"]
+            [str(CHECKOUT / "examples" / "topologies" / "fifty-brokers")]
+            if command[0] == "check"
+            else [GOOD][: command[0] == "plan"]
         )
         arguments = [command[0], *where, *command[1:], "--output", str(target)]
         ran = subprocess.run(

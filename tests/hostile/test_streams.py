@@ -18,11 +18,11 @@ from momlint.cli.app import app
 from tests.support.paths import CHECKOUT
 from tests.support.timing import HANG_SECONDS
 
-GOOD = str(CHECKOUT / "examples" / "triangle" / "topology.yaml")
-SITES = str(CHECKOUT / "examples" / "sites" / "report" / "three-sites-1.yaml")
-SCRIPT = str(CHECKOUT / "examples" / "sites" / "report" / "one-publisher.txt")
-SIX = str(CHECKOUT / "examples" / "simulation" / "six-brokers.yaml")
-FAULTS = str(CHECKOUT / "examples" / "simulation" / "short-outage.txt")
+GOOD = str(CHECKOUT / "examples" / "topologies" / "triangle" / "topology.yaml")
+SITES = str(CHECKOUT / "examples" / "protocols" / "sites" / "report" / "three-sites-1.yaml")
+SCRIPT = str(CHECKOUT / "examples" / "protocols" / "sites" / "report" / "one-publisher.txt")
+SIX = str(CHECKOUT / "examples" / "topologies" / "simulation" / "six-brokers.yaml")
+FAULTS = str(CHECKOUT / "examples" / "topologies" / "simulation" / "short-outage.txt")
 GRAPH = {"nodes": [{"id": "a"}, {"id": "b"}], "links": [{"source": "a", "target": "b"}]}
 
 

@@ -105,7 +105,7 @@ def test_the_steps_build_a_working_program(tmp_path: Path) -> None:
     shutil.rmtree(source)
     shutil.rmtree(tmp_path / "wheels")
     work = tmp_path / "work"
-    shutil.copytree(CHECKOUT / "examples" / "six-brokers", work)
+    shutil.copytree(CHECKOUT / "examples" / "topologies" / "six-brokers", work)
     program = json.loads(here(of("ENTRYPOINT", SHIPPED)[0]))
     for arguments, code, said in (
         (json.loads(of("CMD", SHIPPED)[0]), 0, "Usage: momlint"),

@@ -52,13 +52,13 @@ def test_the_documented_hook_catches_a_loop_when_one_file_changes(page: str, hoo
     # Projects in the same folder share pre-commit's cache, so momlint is installed only once.
     project = git_hooks.repository(source.parent / Path(page).stem)
     (project / ".pre-commit-config.yaml").write_text(config, encoding="utf-8")
-    shutil.copy(CHECKOUT / "examples" / "bridges" / "north.conf", project)
+    shutil.copy(CHECKOUT / "examples" / "products" / "bridges" / "north.conf", project)
     (project / "south.conf").write_text("listener 1883\n", encoding="utf-8")
     git_hooks.run("git", "add", "--all", cwd=project)
     assert git_hooks.results(git_hooks.pre_commit(project).stdout) == [("momlint", "Passed")]
     git_hooks.commit(project)
 
-    shutil.copy(CHECKOUT / "examples" / "bridges" / "south.conf", project)
+    shutil.copy(CHECKOUT / "examples" / "products" / "bridges" / "south.conf", project)
     git_hooks.run("git", "add", "south.conf", cwd=project)
     result = git_hooks.pre_commit(project, ok=False)
     assert result.returncode == 1

@@ -82,7 +82,7 @@ def test_the_installed_program(momlint: Path, tmp_path: Path) -> None:
     assert "z3 confirmed the result." in verdict
     assert "(check-sat)" in done(momlint, "render", "--to", "smt2", "topology.yaml", cwd=tmp_path)
 
-    bad = (CHECKOUT / "examples" / "six-brokers" / "misrouted.yaml").read_text(encoding="utf-8")
+    bad = (CHECKOUT / "examples" / "topologies" / "six-brokers" / "misrouted.yaml").read_text(encoding="utf-8")
     (tmp_path / "misrouted.yaml").write_text(bad, encoding="utf-8")
     for engine in ("auto", "graph", "smt"):
         ran = run(momlint, "check", "--engine", engine, "misrouted.yaml", cwd=tmp_path)

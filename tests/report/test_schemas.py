@@ -75,12 +75,12 @@ def test_every_kind_of_change_fits(run: Run) -> None:
     assert kinds == {"broken", "mended", "moved", "added", "dropped"}
 
 
-SITES = str(CHECKOUT / "examples" / "sites" / "report" / "crash.yaml")
+SITES = str(CHECKOUT / "examples" / "protocols" / "sites" / "report" / "crash.yaml")
 SCRIPT = SITES.replace("yaml", "txt")
 OVERLAY = (
-    str(CHECKOUT / "examples/simulation/six-brokers.yaml"),
+    str(CHECKOUT / "examples/topologies/simulation/six-brokers.yaml"),
     "--failures",
-    str(CHECKOUT / "examples/simulation/short-outage.txt"),
+    str(CHECKOUT / "examples/topologies/simulation/short-outage.txt"),
 )
 
 

@@ -15,7 +15,7 @@ from tests.support.paths import CHECKOUT
 from tests.support.verdicts import items_under, verdict_in
 from tests.tools.view.pages import Page
 
-BRIDGES = str(CHECKOUT / "examples" / "bridges")
+BRIDGES = str(CHECKOUT / "examples" / "products" / "bridges")
 
 
 def words(text: str) -> str:

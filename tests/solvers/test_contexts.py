@@ -40,7 +40,7 @@ def work(monkeypatch: pytest.MonkeyPatch) -> list[int]:
 
 @pytest.mark.slow
 def test_the_order_of_files_changes_neither_their_json_nor_the_work_of_z3(work: list[int], tmp_path: Path) -> None:
-    files = [CHECKOUT / "examples/first/topology.yaml", CHECKOUT / "examples/relayed/plant.yaml"]
+    files = [CHECKOUT / "examples/first/topology.yaml", CHECKOUT / "examples/topologies/relayed/plant.yaml"]
     for has_mistake in (False, True):
         for text in (routed_estate(3, has_mistake=has_mistake), bridged_estate(3, 2, has_mistake=has_mistake)):
             files.append(tmp_path / f"{len(files)}.mom.yaml")

@@ -11,8 +11,8 @@ from tests.answers.routed.answers import reported
 from tests.support.commands import Run
 from tests.support.paths import CHECKOUT
 
-TRIANGLE = str(CHECKOUT / "examples" / "triangle" / "topology.yaml")
-MISROUTED = str(CHECKOUT / "examples" / "six-brokers" / "misrouted.yaml")
+TRIANGLE = str(CHECKOUT / "examples" / "topologies" / "triangle" / "topology.yaml")
+MISROUTED = str(CHECKOUT / "examples" / "topologies" / "six-brokers" / "misrouted.yaml")
 PARALLEL = """\
 momlint: 1
 brokers: {a: , b: , c: }
@@ -84,7 +84,7 @@ def test_invalid_queries_are_usage_errors(run: Run, tmp_path: Path) -> None:
     assert run("why", TRIANGLE, "--from", "1", "--to", "9").code == 2
     assert run("why", TRIANGLE, "--from", "1", "--to", "1").code == 2
     assert run("why", TRIANGLE, "--from", "1", "--to", "2", "--engine", "nusmv").code == 2
-    bridged = str(CHECKOUT / "examples" / "relayed" / "plant.yaml")
+    bridged = str(CHECKOUT / "examples" / "topologies" / "relayed" / "plant.yaml")
     ran = run("why", bridged, "--from", "north", "--to", "south")
     assert ran.code == 2
     assert "needs --topic" in ran.err

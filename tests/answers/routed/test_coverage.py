@@ -51,7 +51,7 @@ def test_coverage_matches_why_for_all_pairs(run: Run, tmp_path: Path, mode: Mode
 
 def test_only_required_pairs_count(run: Run) -> None:
     """The only topic goes from 1 to 2 and 3, so the routes to broker 1 are unused."""
-    ran = run("check", "--coverage", str(CHECKOUT / "examples" / "triangle" / "topology.yaml"))
+    ran = run("check", "--coverage", str(CHECKOUT / "examples" / "topologies" / "triangle" / "topology.yaml"))
     assert ran.code == 0
     assert "6 of 12  3 of 3  4 of 4" in ran.out
     idle = re.findall(r"(?m)^    \S+:(\d+):\d+", ran.out)
@@ -60,12 +60,18 @@ def test_only_required_pairs_count(run: Run) -> None:
 
 def test_tolerated_failures_count(run: Run) -> None:
     """Redundant paths such as 1-4-2 and 1-2 are covered because a tolerated failure makes each one essential."""
-    ran = run("check", "--coverage", str(CHECKOUT / "examples" / "simulation" / "six-brokers.yaml"))
+    ran = run("check", "--coverage", str(CHECKOUT / "examples" / "topologies" / "simulation" / "six-brokers.yaml"))
     assert "none 7 of 7 none" in " ".join(ran.out.split())
     assert "every line is used by a proof" in ran.out
 
 
 def test_coverage_is_rejected_for_sarif(run: Run) -> None:
-    ran = run("check", "--coverage", "--format", "sarif", str(CHECKOUT / "examples" / "triangle" / "topology.yaml"))
+    ran = run(
+        "check",
+        "--coverage",
+        "--format",
+        "sarif",
+        str(CHECKOUT / "examples" / "topologies" / "triangle" / "topology.yaml"),
+    )
     assert ran.code == 2
     assert "--coverage adds a section to the text report" in ran.err

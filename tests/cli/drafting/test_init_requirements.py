@@ -10,12 +10,11 @@ import pytest
 import yaml
 
 from tests.support.commands import Run
-from tests.support.paths import CHECKOUT
+from tests.support.paths import EXAMPLE_FOLDERS
 from tests.support.renderers import require_renderers
 from tests.support.repositories import check, codes, mosquitto, verdict, write
 from tests.support.verdicts import proved_routes
 
-EXAMPLES = CHECKOUT / "examples"
 #: The examples that have only topology files, and so no broker files to draft from.
 OTHER_EXAMPLES = {
     *("clients", "fifty-brokers", "first", "own-rules", "real-networks", "relayed", "ring", "simulation", "sites"),
@@ -146,9 +145,9 @@ def test_each_standby_address_gets_a_scenario(run: Run, before: str, after: str)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", sorted({path.name for path in EXAMPLES.iterdir() if path.is_dir()} - OTHER_EXAMPLES))
+@pytest.mark.parametrize("name", sorted(EXAMPLE_FOLDERS.keys() - OTHER_EXAMPLES))
 def test_the_requirements_of_an_example_hold(run: Run, name: str) -> None:
-    shutil.copytree(EXAMPLES / name, "deploy", ignore=shutil.ignore_patterns("topology.yaml"))
+    shutil.copytree(EXAMPLE_FOLDERS[name], "deploy", ignore=shutil.ignore_patterns("topology.yaml"))
     is_rendered = name in ("helm", "kustomize")
     if is_rendered:
         require_renderers()

@@ -6,12 +6,12 @@ from pathlib import Path
 import pytest
 import yaml
 
+from tests.support.paths import EXAMPLE_FOLDERS
 from tests.support.renderers import require_renderers
 from tests.support.repositories import check, run
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("repository")]
 
-EXAMPLES = Path(__file__).parents[3] / "examples"
 #: The examples that need neither Helm nor Kustomize, and have no unknown value.
 NAMES = (
     "activemq ansible artemis artemis-operator aws aws-orders bridges cloudformation compose deployment-commands ecs "
@@ -30,7 +30,7 @@ def assert_imported_design_matches(*options, **arguments):
 
 @pytest.mark.parametrize("name", NAMES.split())
 def test_an_example_matches_its_imported_design(name):
-    shutil.copytree(EXAMPLES / name, ".", dirs_exist_ok=True)
+    shutil.copytree(EXAMPLE_FOLDERS[name], ".", dirs_exist_ok=True)
     assert_imported_design_matches("--no-render")
 
 
@@ -39,12 +39,12 @@ def test_an_example_matches_its_imported_design(name):
 )
 def test_a_rendered_or_large_example_matches_its_imported_design(name):
     require_renderers()
-    shutil.copytree(EXAMPLES / name, ".", dirs_exist_ok=True)
+    shutil.copytree(EXAMPLE_FOLDERS[name], ".", dirs_exist_ok=True)
     assert_imported_design_matches(render=None)
 
 
 def test_a_template_matches_its_imported_design():
-    shutil.copytree(EXAMPLES / "templates", ".", dirs_exist_ok=True)
+    shutil.copytree(EXAMPLE_FOLDERS["templates"], ".", dirs_exist_ok=True)
     assert_imported_design_matches("--var", "HUB=hub", variables={"HUB": "hub"})
 
 
@@ -53,5 +53,5 @@ def test_a_template_matches_its_imported_design():
 )
 def test_a_folder_with_two_examples_matches_its_imported_design(names):
     for folder, name in zip(("east", "west"), names, strict=True):
-        shutil.copytree(EXAMPLES / name, folder)
+        shutil.copytree(EXAMPLE_FOLDERS[name], folder)
     assert_imported_design_matches("--no-render")

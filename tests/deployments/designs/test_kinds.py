@@ -297,7 +297,7 @@ def test_among_selects_the_servers_of_a_deployed_cluster(among, scenarios):
 @pytest.mark.parametrize(("topic", "status"), [("orders", "proved"), ("payments", "failed")])
 def test_among_fails_the_members_that_hold_a_store(topic, status):
     """`payments` has two replicas, and needs both."""
-    shutil.copytree(CHECKOUT / "examples/kafka-topics", "deploy")
+    shutil.copytree(CHECKOUT / "examples/products/kafka-topics", "deploy")
     requirement = f"topics: {{{topic}: {{publishers: [shop], subscribers: [shop]}}}}\n"
     failures = "failures: {tolerate: {brokers: 1, among: [shop]}}\n"
     report = checked(f"momlint: 1\ndeployment: deploy\n{requirement}{failures}")

@@ -13,11 +13,11 @@ from momlint.model.network.lowering import lower
 from momlint.readers.inputs import joining
 from momlint.readers.products.registry import PRODUCTS
 from momlint.source.decoding import Text
-from tests.support.paths import CHECKOUT
+from tests.support.paths import CHECKOUT, EXAMPLE_FOLDERS
 
-FOLDERS = sorted(
+FOLDERS = sorted(EXAMPLE_FOLDERS.values()) + sorted(
     folder
-    for parent in ("examples", "tests/readers/products/cases", "tests/readers/inputs/repositories")
+    for parent in ("tests/readers/products/cases", "tests/readers/inputs/repositories")
     for folder in (CHECKOUT / parent).iterdir()
     if folder.is_dir()
 )

@@ -101,13 +101,13 @@ def test_patterns_give_the_findings_of_their_expansion(seed):
 
 @pytest.mark.parametrize("path", ["12", "1245", "324", "5421", "546", "6423"])
 def test_the_wildcard_rows_of_the_thesis_give_its_paths(run, path):
-    assert walk(run, CHECKOUT / "examples/six-brokers/wildcards.yaml", path[0], path[-1]) == [*path]
+    assert walk(run, CHECKOUT / "examples/topologies/six-brokers/wildcards.yaml", path[0], path[-1]) == [*path]
 
 
 @pytest.mark.parametrize(("source", "dest", "path"), [("1", "5", "245"), ("5", "1", "5423")])
 def test_the_same_rows_give_the_paths_without_broker_1(run, source, dest, path):
     failures = "failures: {colours: {up: [], down: [1]}, takeover: {1: {publishers: 2, subscribers: 3}}}\n"
-    Path("t.yaml").write_text((CHECKOUT / "examples/six-brokers/wildcards.yaml").read_text() + failures)
+    Path("t.yaml").write_text((CHECKOUT / "examples/topologies/six-brokers/wildcards.yaml").read_text() + failures)
     assert walk(run, "t.yaml", source, dest, "--colour", "down") == [*path]
 
 

@@ -19,7 +19,7 @@ from momlint.solvers.bridged.copies import PathCountAnswer, decide
 from tests.support.checking import lint_files
 from tests.support.paths import CHECKOUT
 
-EXAMPLES = CHECKOUT / "examples" / "relayed"
+EXAMPLES = CHECKOUT / "examples" / "topologies" / "relayed"
 
 
 def drafts(text: str) -> list[Draft]:

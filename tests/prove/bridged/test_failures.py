@@ -229,7 +229,7 @@ def test_diff_selects_a_colour() -> None:
 
 
 def test_diff_selects_a_colour_of_a_routed_topology() -> None:
-    old = (CHECKOUT / "examples/triangle/topology.yaml").read_text()
+    old = (CHECKOUT / "examples/topologies/triangle/topology.yaml").read_text()
     write({"old.yaml": old, "new.yaml": old.replace("{to: 2, via: 3, colours: [2]}", "{to: 2, via: 2, colours: [2]}")})
     assert run("diff", "old.yaml", "new.yaml", "--scenario=1")[0] == 0
     code, output = run("diff", "old.yaml", "new.yaml", "--scenario=2")

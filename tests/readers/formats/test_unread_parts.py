@@ -54,7 +54,7 @@ def test_a_missing_variable_file_cannot_change_a_config_without_variables():
 
 
 def test_an_unread_script_in_a_generated_config_map():
-    shutil.copytree(EXAMPLES / "kustomize/base", "base")
+    shutil.copytree(EXAMPLES / "formats/kustomize/base", "base")
     generator = "resources: [edge.yaml, hub.yaml]\nconfigMapGenerator: [{name: links, files: [link.sh]}]\n"
     write({"kustomization.yaml": generator, "link.sh": SHOVEL}, "base")
     assert notes(check()) == [("MOM816", "base/link.sh", 1)]
@@ -94,7 +94,7 @@ def test_an_associated_configuration_matters_only_for_activemq(engine):
 )
 def test_manifests_stay_together_after_a_timeout(is_slow, expected, monkeypatch):
     for name in ("edge", "hub"):
-        documents = (EXAMPLES / f"kubernetes/{name}.yaml").read_text().split("---\n")
+        documents = (EXAMPLES / f"formats/kubernetes/{name}.yaml").read_text().split("---\n")
         write({f"{name}-{number}.yaml": text for number, text in enumerate(documents)})
     write({"other.yaml": "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: other}\n"})
     read = projects.read
@@ -188,7 +188,7 @@ def test_a_mounted_config_with_an_extra_suffix_is_read():
 @pytest.mark.parametrize("text", ["resources:\n\t- ../{}\n", "resource: [../{}]\n"])
 @pytest.mark.parametrize(("base", "is_reported"), [("base", True), ("web", False)])
 def test_a_malformed_overlay_is_reported_if_its_base_has_brokers(text, base, is_reported):
-    shutil.copytree(EXAMPLES / "kustomize/base", "base")
+    shutil.copytree(EXAMPLES / "formats/kustomize/base", "base")
     write({"web/kustomization.yaml": "resources: []\n", "prod/kustomization.yaml": text.format(base)})
     assert [note[:2] for note in notes(check())] == [("MOM816", "prod/kustomization.yaml")] * is_reported
 

@@ -66,7 +66,7 @@ def test_the_text_of_a_file_is_checked_against_the_deployment_beside_it():
 
 @pytest.mark.slow
 def test_the_example_is_proved():
-    text = verdict(check(EXAMPLES / "requirements"))
+    text = verdict(check(EXAMPLES / "formats/requirements"))
     assert text.startswith("Proved: ")
     assert "6 required routes deliver, in 2 failure scenarios too." in text
 
@@ -180,7 +180,7 @@ def test_unconnected_families_keep_their_topic_syntax():
 
 @pytest.mark.slow
 def test_routers_take_topics_and_failures():
-    for file in (EXAMPLES / "qpid").glob("*.conf"):
+    for file in (EXAMPLES / "products/qpid").glob("*.conf"):
         shutil.copy(file, ".")
     write({"topology.yaml": HEADER + "topics: {a: {publishers: [shop], subscribers: [west]}}\n"})
     assert proved_routes(verdict(check())) == 1
@@ -195,7 +195,7 @@ def test_publications_do_not_hide_a_loop_of_other_topics():
 
 
 def test_ignore_applies_to_the_real_file_of_embedded_configuration():
-    shutil.copytree(EXAMPLES / "kubernetes", ".", dirs_exist_ok=True)
+    shutil.copytree(EXAMPLES / "formats/kubernetes", ".", dirs_exist_ok=True)
     (loop,) = check().findings
     write({"topology.yaml": f"{HEADER}ignore: [{{code: MOM801, file: {loop.file}}}]\n"})
     assert codes(check()) == []
@@ -323,7 +323,7 @@ def test_a_requirement_hides_no_loop_that_needs_another_consumer():
 
 @pytest.mark.slow
 def test_a_requirement_hides_no_finding_of_a_reader():
-    shutil.copy(EXAMPLES / "cloudformation/network.yaml", ".")
+    shutil.copy(EXAMPLES / "formats/cloudformation/network.yaml", ".")
     before = located(check())
     Path("topology.yaml").write_text(run("init", "--requirements")[1])
     assert before

@@ -21,7 +21,12 @@ from tests.support.repositories import check, write
 PER_BLOCK = 80
 REPOSITORIES = Path(__file__).parent / "repositories"
 EXAMPLES = CHECKOUT / "examples"
-FOLDERS = [REPOSITORIES / "rabbitmq-static-shovel", EXAMPLES / "emqx", EXAMPLES / "ansible", EXAMPLES / "nats-chart"]
+FOLDERS = [
+    REPOSITORIES / "rabbitmq-static-shovel",
+    EXAMPLES / "products/emqx",
+    EXAMPLES / "formats/ansible",
+    EXAMPLES / "products/nats-chart",
+]
 WORDS = [
     *"{}[]()<>\"'`$\\:,=#|&*!%;-.\n\t\0é²\U0001f600",
     *("", "null", "true", "[]", "{}", "[[]]", "{a: b}", '""', "-1", "0", "1e999", "9" * 5_000, "../..", "\\ud800"),

@@ -11,7 +11,7 @@ from tests.support.repositories import run, write
 pytestmark = pytest.mark.usefixtures("repository")
 
 EXAMPLES = CHECKOUT / "examples"
-MANIFESTS = "---\n".join((EXAMPLES / f"kubernetes/{name}.yaml").read_text() for name in ("edge", "hub"))
+MANIFESTS = "---\n".join((EXAMPLES / f"formats/kubernetes/{name}.yaml").read_text() for name in ("edge", "hub"))
 
 
 @pytest.fixture
@@ -40,7 +40,7 @@ def test_piped_manifests_are_checked(options, file, pipe):
 
 
 def test_a_piped_compose_file_mounts_files_from_the_current_folder(pipe):
-    source = EXAMPLES / "compose"
+    source = EXAMPLES / "formats/compose"
     write({str(path.relative_to(source)): path.read_text() for path in (source / "config").rglob("*.conf")})
     pipe((source / "compose.yaml").read_text())
     assert [code for code, _ in findings("-")] == ["MOM801"]

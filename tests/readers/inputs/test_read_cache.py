@@ -35,7 +35,7 @@ def test_each_file_is_opened_and_parsed_once(repository, shape):
 
 def test_a_project_is_parsed_once():
     with patch.object(projects, "read", wraps=projects.read) as parsing:
-        assert check(CHECKOUT / "examples/compose").summary.deployments == 1
+        assert check(CHECKOUT / "examples/formats/compose").summary.deployments == 1
     assert parsing.call_count == 1
 
 

@@ -13,7 +13,7 @@ from tests.support.commands import Run
 from tests.support.paths import CHECKOUT
 from tests.support.verdicts import without_engines
 
-EXAMPLE = CHECKOUT / "examples" / "own-rules"
+EXAMPLE = CHECKOUT / "examples" / "topologies" / "own-rules"
 #: The (line, code) of each finding that the example's comments describe.
 FOUND = [(23, "ACME1"), (25, "ACME2"), (25, "ACME3"), (27, "ACME3")]
 

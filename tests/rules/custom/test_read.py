@@ -196,7 +196,7 @@ def test_rule_file_discovery(tmp_path: Path) -> None:
 def test_schema_is_valid() -> None:
     jsonschema.Draft202012Validator.check_schema(json_schema())
     assert SCHEMA.is_valid(yaml.safe_load(GOOD))
-    for path in (CHECKOUT / "examples" / "own-rules" / "momlint-rules").glob("*.yaml"):
+    for path in (CHECKOUT / "examples" / "topologies" / "own-rules" / "momlint-rules").glob("*.yaml"):
         assert SCHEMA.is_valid(yaml.safe_load(path.read_text())), path
 
 

@@ -17,7 +17,7 @@ from momlint.version import __version__
 from tests.findings.masking.deployments import HALVES, PRODUCTS, deployment
 from tests.run.cache.cached_runs import BRIDGE, CHAIN, COMPOSE, LISTENER, mutate, write
 from tests.support.budget import SCALE
-from tests.support.paths import CHECKOUT
+from tests.support.paths import CHECKOUT, EXAMPLE_FOLDERS
 from tests.support.verdicts import MIXED_STATES
 
 LOOP = BRIDGE.format("a")
@@ -260,7 +260,7 @@ MORE = "cloudformation", "ecs", "helm", "instructions", "kustomize", "mirrormake
 @pytest.mark.parametrize("example", [*FORMATS, *(pytest.param(name, marks=pytest.mark.release) for name in MORE)])
 def test_reports_are_identical_after_random_changes(check, example):
     rng, hits = random.Random(example), 0
-    shutil.copytree(CHECKOUT / "examples" / example, ".", dirs_exist_ok=True)
+    shutil.copytree(EXAMPLE_FOLDERS[example], ".", dirs_exist_ok=True)
     write({"README.md": ""})
     for _ in range(2 * SCALE):
         check("-f", "json")

@@ -18,7 +18,7 @@ from tests.support.paths import CHECKOUT
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("example", "kind"), [("first/topology.yaml", "destination and colour"), ("relayed/plant.yaml", "topic")]
+    ("example", "kind"), [("first/topology.yaml", "destination and colour"), ("topologies/relayed/plant.yaml", "topic")]
 )
 def test_a_small_topology_is_divided(example: str, kind: str) -> None:
     paths, options, runner = [str(CHECKOUT / "examples" / example)], Options(), Watching(Serial())

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 import momlint
-from tests.support.paths import CHECKOUT
+from tests.support.paths import EXAMPLE_FOLDERS
 
 
 @pytest.mark.slow
@@ -16,7 +16,7 @@ from tests.support.paths import CHECKOUT
 def test_a_script_deploys_its_manifest_in_a_later_folder(jobs: int, tmp_path: Path) -> None:
     first, second = tmp_path / "artemis-operator", tmp_path / "deployment-commands"
     for folder in (first, second):
-        shutil.copytree(CHECKOUT / "examples" / folder.name, folder)
+        shutil.copytree(EXAMPLE_FOLDERS[folder.name], folder)
     alone = momlint.check(second).findings
     assert [finding.code for finding in alone] == ["MOM801"]
     together = momlint.check([first, second], jobs=jobs).findings

@@ -16,11 +16,18 @@ pytestmark = pytest.mark.slow
 EXAMPLES = CHECKOUT / "examples"
 #: 12 and 6 units: both are cut into several shards.
 COMMANDS = {
-    "script": ("sites/report/crash.yaml", "--script", "sites/report/crash.txt", "--all", "--runs", "2"),
+    "script": (
+        "protocols/sites/report/crash.yaml",
+        "--script",
+        "protocols/sites/report/crash.txt",
+        "--all",
+        "--runs",
+        "2",
+    ),
     "failures": (
-        "simulation/six-brokers.yaml",
+        "topologies/simulation/six-brokers.yaml",
         "--failures",
-        "simulation/short-outage.txt",
+        "topologies/simulation/short-outage.txt",
         "--until",
         "40",
         "--runs",

@@ -155,16 +155,16 @@ def names_of(loaded: LoadedTopology) -> Iterator[tuple[str, str]]:
 @pytest.mark.parametrize(
     "example",
     [
-        "clients/two-workers.yaml",
+        "protocols/clients/two-workers.yaml",
         "designs/nats.yaml",
-        "own-rules/topology.yaml",
-        "relayed/plant.yaml",
-        "ring/topology.yaml",
-        "service-levels/topology.yaml",
-        "simulation/busy.yaml",
-        "sites/take-over.yaml",
-        "six-brokers/broker-1-failed.yaml",
-        "three-brokers/slip.yaml",
+        "topologies/own-rules/topology.yaml",
+        "topologies/relayed/plant.yaml",
+        "topologies/ring/topology.yaml",
+        "topologies/service-levels/topology.yaml",
+        "topologies/simulation/busy.yaml",
+        "protocols/sites/take-over.yaml",
+        "topologies/six-brokers/broker-1-failed.yaml",
+        "topologies/three-brokers/slip.yaml",
     ],
 )
 def test_renaming_changes_no_verdict(example: str) -> None:

@@ -319,7 +319,7 @@ def test_position_encoding_is_negotiated(tmp_path: Path, encoding: lsp.PositionE
 
 @pytest.mark.slow
 def test_bridged_config_files_are_checked_together(tmp_path: Path) -> None:
-    bridges = CHECKOUT / "examples" / "bridges"
+    bridges = CHECKOUT / "examples" / "products" / "bridges"
     for path in bridges.iterdir():
         (tmp_path / path.name).write_bytes(path.read_bytes())
     expected = sorted((Path(finding.file).name, finding.code) for finding in check([tmp_path]).findings)
@@ -423,7 +423,7 @@ def test_unchanged_diagnostics_are_not_republished(tmp_path: Path) -> None:
 
 @pytest.mark.slow
 def test_a_changed_env_file_rechecks_the_compose_project(tmp_path: Path) -> None:
-    shutil.copytree(CHECKOUT / "examples" / "compose", tmp_path, dirs_exist_ok=True)
+    shutil.copytree(CHECKOUT / "examples" / "formats" / "compose", tmp_path, dirs_exist_ok=True)
 
     async def scenario(editor: Editor) -> None:
         def loops() -> bool:
@@ -445,7 +445,7 @@ def test_a_changed_env_file_rechecks_the_compose_project(tmp_path: Path) -> None
 
 @pytest.mark.slow
 def test_requirements_follow_edits_of_the_deployment(tmp_path: Path) -> None:
-    shutil.copytree(CHECKOUT / "examples" / "requirements", tmp_path, dirs_exist_ok=True)
+    shutil.copytree(CHECKOUT / "examples" / "formats" / "requirements", tmp_path, dirs_exist_ok=True)
     bridge, topology = ((tmp_path / name).read_text() for name in ("line1.conf", "topology.yaml"))
 
     async def scenario(editor: Editor) -> None:
@@ -464,7 +464,7 @@ def test_requirements_follow_edits_of_the_deployment(tmp_path: Path) -> None:
 
 @pytest.mark.slow
 def test_unsaved_config_map_is_checked(tmp_path: Path) -> None:
-    shutil.copytree(CHECKOUT / "examples" / "kubernetes", tmp_path, dirs_exist_ok=True)
+    shutil.copytree(CHECKOUT / "examples" / "formats" / "kubernetes", tmp_path, dirs_exist_ok=True)
     text = (tmp_path / "edge.yaml").read_text()
 
     async def scenario(editor: Editor) -> None:

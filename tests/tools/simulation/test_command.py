@@ -14,7 +14,7 @@ from momlint.cli import main
 from tests.support.paths import CHECKOUT
 from tests.support.timing import HANG_SECONDS
 
-REPORT = CHECKOUT / "examples" / "sites" / "report"
+REPORT = CHECKOUT / "examples" / "protocols" / "sites" / "report"
 TOPOLOGY = f"{REPORT}/crash.yaml"
 SCRIPT = f"{REPORT}/crash.txt"
 
@@ -54,7 +54,7 @@ def test_script_with_invalid_utf8(tmp_path: Path, capsys: pytest.CaptureFixture[
         ([TOPOLOGY, "--script", SCRIPT, "--log", "--runs", "2"], "--log requires a single run"),
         ([TOPOLOGY, "--script", SCRIPT, "--jobs", "2", "--spark", "local"], "choose one"),
         ([TOPOLOGY, "--script", SCRIPT, "-o", SCRIPT], "is read by this run"),
-        ([str(CHECKOUT / "examples/triangle/topology.yaml"), "--script", SCRIPT], "found no `sites`"),
+        ([str(CHECKOUT / "examples/topologies/triangle/topology.yaml"), "--script", SCRIPT], "found no `sites`"),
     ],
 )
 def test_wrong_usage(arguments: list[str], message: str, capsys: pytest.CaptureFixture[str]) -> None:

@@ -1,4 +1,4 @@
-"""Runs the scripts in examples/sites/report under all six policies."""
+"""Runs the scripts in examples/protocols/sites/report under all six policies."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from tests.support.timing import HANG_SECONDS
 from tests.tools.simulation.designs import script as read
 from tests.tools.simulation.designs import setting
 
-REPORT = CHECKOUT / "examples" / "sites" / "report"
+REPORT = CHECKOUT / "examples" / "protocols" / "sites" / "report"
 #: The expected deliveries per subscriber. Each `Publish` line sends five events.
 WANTED = {
     # publisher1: five A, ten C.

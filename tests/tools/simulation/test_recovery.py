@@ -31,7 +31,7 @@ from momlint.tools.simulation.scripts import FailingElement, Incident, read_faul
 from tests.support.budget import SCALE, seeds
 from tests.support.paths import CHECKOUT
 
-SIX = CHECKOUT / "examples" / "simulation" / "six-brokers.yaml"
+SIX = CHECKOUT / "examples" / "topologies" / "simulation" / "six-brokers.yaml"
 SVG_TEXT = "{http://www.w3.org/2000/svg}text"
 DETOUR = (0, 1, 5, 4, 2)
 

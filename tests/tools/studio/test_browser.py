@@ -268,7 +268,7 @@ def test_the_text_is_edited_and_findings_follow(browser: Browser, file: Path) ->
 
 def test_a_simulated_failure_selects_its_colour(browser: Browser, file: Path) -> None:
     find(browser, "#text summary")[0].click()
-    triangle = (CHECKOUT / "examples" / "triangle" / "topology.yaml").read_text()
+    triangle = (CHECKOUT / "examples" / "topologies" / "triangle" / "topology.yaml").read_text()
     browser.execute_script(
         "const area = document.getElementById('text-area'); area.value = arguments[0];"
         "area.dispatchEvent(new Event('input', {bubbles: true}))",

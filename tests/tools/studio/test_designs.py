@@ -45,7 +45,7 @@ def test_one_link_of_a_selector_gets_one_override(tmp_path):
 
 
 def test_a_design_is_edited_beside_its_deployment(tmp_path):
-    shutil.copytree(CHECKOUT / "examples" / "retail", tmp_path, dirs_exist_ok=True)
+    shutil.copytree(CHECKOUT / "examples" / "topologies" / "retail", tmp_path, dirs_exist_ok=True)
     file = tmp_path / "topology.yaml"
     before = file.read_text()
     session = StudioSession(str(file), Options())

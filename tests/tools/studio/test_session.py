@@ -14,7 +14,7 @@ from momlint.tools.studio.requests import RequestRefused
 from momlint.tools.studio.session import StudioSession
 from tests.support.paths import CHECKOUT
 
-TRIANGLE = (CHECKOUT / "examples" / "triangle" / "topology.yaml").read_text()
+TRIANGLE = (CHECKOUT / "examples" / "topologies" / "triangle" / "topology.yaml").read_text()
 LINE = """\
 # Three in a row.
 momlint: 1

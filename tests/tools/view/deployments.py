@@ -69,7 +69,9 @@ def refusing_fleet() -> dict[str, str]:
 
 def kafka(topic: str) -> dict[str, str]:
     """Return a cluster of three members. `orders` has three copies and `payments` two, and a write needs two."""
-    files = {file.name: file.read_text(encoding="utf-8") for file in (EXAMPLES / "kafka-topics").glob("*.yaml")}
+    files = {
+        file.name: file.read_text(encoding="utf-8") for file in (EXAMPLES / "products/kafka-topics").glob("*.yaml")
+    }
     return files | required(f"{topic}: {{publishers: [shop], subscribers: [shop]}}", "tolerate: {brokers: 1}")
 
 

@@ -49,7 +49,7 @@ failures:
   tolerate: {brokers: 3, among: ["mqtt-*"]}
 routing: {protocol: relay}
 """
-_RETAIL = CHECKOUT / "examples" / "retail"
+_RETAIL = CHECKOUT / "examples" / "topologies" / "retail"
 RETAIL = (_RETAIL / "topology.yaml").read_text().replace("deployment: deploy\ndesign: true\n", "")
 
 #: The text of each estate, and a part of it with its faulty replacement.

@@ -54,7 +54,7 @@ def press(browser: Browser, selector: str, *keys: str) -> None:
 
 @with_and_without_motion
 def test_selecting_a_finding_plays_its_path(show: Open) -> None:
-    browser = show("six-brokers/misrouted.yaml")
+    browser = show("topologies/six-brokers/misrouted.yaml")
     (first,) = [button for button in find(browser, "#findings button") if "MOM303" in button.text]
     assert first == find(browser, "#findings button")[0], "errors come first"
     first.click()
@@ -73,7 +73,7 @@ def test_selecting_a_finding_plays_its_path(show: Open) -> None:
 
 @with_and_without_motion
 def test_a_path_steps_forwards_and_backwards(show: Open) -> None:
-    browser = show("triangle/topology.yaml")
+    browser = show("topologies/triangle/topology.yaml")
     choose(browser, "from", "1")
     choose(browser, "to", "2")
     assert links(browser, "walk") == {0}
@@ -93,7 +93,7 @@ def test_a_path_steps_forwards_and_backwards(show: Open) -> None:
 
 
 def test_a_link_is_clicked_and_fails(show: Open) -> None:
-    browser = show("six-brokers/topology.yaml")
+    browser = show("topologies/six-brokers/topology.yaml")
     browser.execute_script(
         "document.querySelector('[data-link=\"2\"]').dispatchEvent(new PointerEvent('pointerdown', {bubbles: true}))"
     )
@@ -110,7 +110,7 @@ def test_a_link_is_clicked_and_fails(show: Open) -> None:
 
 
 def test_filters(show: Open) -> None:
-    browser = show("six-brokers/misrouted.yaml")
+    browser = show("topologies/six-brokers/misrouted.yaml")
     assert text(browser, "#findings-title").upper() == "FINDINGS (8)"
     choose(browser, "level", "errors")
     assert len(find(browser, "#findings button")) == 1
@@ -135,7 +135,7 @@ def test_filters(show: Open) -> None:
 def test_the_drawing_and_the_matrix_work_by_keys(show: Open) -> None:
     from selenium.webdriver.common.keys import Keys
 
-    browser = show("ring/topology.yaml")
+    browser = show("topologies/ring/topology.yaml")
     press(browser, "#drawing", Keys.ARROW_RIGHT)
     assert text(browser, "#live").startswith("broker 1: ")
     press(browser, "#drawing", "f")
@@ -155,7 +155,7 @@ def test_the_drawing_and_the_matrix_work_by_keys(show: Open) -> None:
 
 
 def test_a_cell_of_the_matrix_is_clicked(show: Open) -> None:
-    browser = show("triangle/topology.yaml")
+    browser = show("topologies/triangle/topology.yaml")
     # The first row (1 to 2) in the second column (colour 2), wherever these are drawn.
     browser.execute_script(
         "const m = document.getElementById('matrix'), r = m.getBoundingClientRect();"
@@ -167,7 +167,7 @@ def test_a_cell_of_the_matrix_is_clicked(show: Open) -> None:
 
 
 def test_tables_match_the_diagram(show: Open) -> None:
-    browser = show("six-brokers/misrouted.yaml")
+    browser = show("topologies/six-brokers/misrouted.yaml")
     for table in ("pairs", "elements", "topics"):
         find(browser, f"#{table} summary")[0].click()
     # Opening a table refreshes all open tables.
@@ -180,7 +180,7 @@ def test_tables_match_the_diagram(show: Open) -> None:
 
 
 def test_proof_coverage(show: Open) -> None:
-    browser = show("triangle/topology.yaml", sections=("coverage",))
+    browser = show("topologies/triangle/topology.yaml", sections=("coverage",))
     find(browser, "#coverage summary")[0].click()
     until(lambda: len(find(browser, "#coverage tbody tr")) == 1 + 6)
     said = text(browser, "#coverage tbody")
@@ -190,7 +190,7 @@ def test_proof_coverage(show: Open) -> None:
 
 
 def test_dark_and_light(show: Open) -> None:
-    browser = show("triangle/topology.yaml")
+    browser = show("topologies/triangle/topology.yaml")
     paper = "return getComputedStyle(document.body).backgroundColor"
     before = browser.execute_script(paper)
     find(browser, "#theme")[0].click()
@@ -201,7 +201,7 @@ def test_dark_and_light(show: Open) -> None:
 
 
 def test_native_files_and_a_loop(show: Open) -> None:
-    browser = show("bridges/north.conf", "bridges/south.conf")
+    browser = show("products/bridges/north.conf", "products/bridges/south.conf")
     find(browser, "#findings button")[0].click()
     assert len(links(browser, "walk")) == 2
     until(lambda: text(browser, "#play") == "Play")
@@ -210,10 +210,10 @@ def test_native_files_and_a_loop(show: Open) -> None:
 
 def test_several_topologies(show: Open) -> None:
     browser = show(
-        "six-brokers/topology.yaml",
-        "triangle/topology.yaml",
-        "clients/two-workers.yaml",
-        "sites/report/three-sites-1.yaml",
+        "topologies/six-brokers/topology.yaml",
+        "topologies/triangle/topology.yaml",
+        "protocols/clients/two-workers.yaml",
+        "protocols/sites/report/three-sites-1.yaml",
     )
     names = [option.text for option in find(browser, "#estate option")]
     assert text(browser, "#estate option:checked") == names[2], "the page opens on the topology that fails"
@@ -241,7 +241,7 @@ def test_an_empty_page(show: Open, tmp_path: Path) -> None:
 
 
 def test_everything_has_a_name_for_screen_readers(show: Open) -> None:
-    browser = show("six-brokers/misrouted.yaml")
+    browser = show("topologies/six-brokers/misrouted.yaml")
     nameless = browser.execute_script(
         "return [...document.querySelectorAll('button, select, input, [role=application], [role=group], section')]"
         ".filter((one) => one.offsetParent && !one.getAttribute('aria-label') && !one.getAttribute('aria-labelledby')"

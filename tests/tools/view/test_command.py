@@ -15,7 +15,7 @@ from momlint.tools.view.layout import lay_out
 from tests.support.paths import CHECKOUT
 from tests.tools.view.pages import Page
 
-TRIANGLE = str(CHECKOUT / "examples" / "triangle" / "topology.yaml")
+TRIANGLE = str(CHECKOUT / "examples" / "topologies" / "triangle" / "topology.yaml")
 SVG = "{http://www.w3.org/2000/svg}"
 
 
@@ -29,7 +29,10 @@ def run(*arguments: str) -> int:
 @pytest.mark.slow
 def test_a_page_is_written_whatever_is_found(tmp_path: Path) -> None:
     out = tmp_path / "report.html"
-    assert run("view", "-q", str(CHECKOUT / "examples" / "six-brokers" / "misrouted.yaml"), "-o", str(out)) == 0
+    assert (
+        run("view", "-q", str(CHECKOUT / "examples" / "topologies" / "six-brokers" / "misrouted.yaml"), "-o", str(out))
+        == 0
+    )
     assert Page(out.read_text(encoding="utf-8")).data["summary"]["errors"] == 1
 
 
@@ -92,7 +95,7 @@ def test_a_system_without_graphviz_gets_a_diagram_and_a_warning(
 
 @pytest.mark.slow
 def test_several_topologies_need_a_selection(capsys: pytest.CaptureFixture[str]) -> None:
-    assert run("view", "-q", str(CHECKOUT / "examples" / "six-brokers"), "--svg") == 2
+    assert run("view", "-q", str(CHECKOUT / "examples" / "topologies" / "six-brokers"), "--svg") == 2
     assert "choose one with --topology" in capsys.readouterr().err
 
 
@@ -137,6 +140,16 @@ def test_proof_coverage_lists_unused_lines(tmp_path: Path) -> None:
 
 def test_topologies_without_routes_have_no_coverage(tmp_path: Path) -> None:
     out = tmp_path / "page.html"
-    assert run("view", "-q", "--coverage", str(CHECKOUT / "examples" / "relayed" / "plant.yaml"), "-o", str(out)) == 0
+    assert (
+        run(
+            "view",
+            "-q",
+            "--coverage",
+            str(CHECKOUT / "examples" / "topologies" / "relayed" / "plant.yaml"),
+            "-o",
+            str(out),
+        )
+        == 0
+    )
     (topology,) = Page(out.read_text(encoding="utf-8")).data["estates"]
     assert "coverage" not in topology

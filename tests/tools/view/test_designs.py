@@ -394,5 +394,5 @@ def test_the_page_follows_a_mirror_that_has_no_subscriber_yet(browser, tmp_path)
 @pytest.mark.parametrize(("latency", "colour"), [(5, "2: 1--2 failed"), (25, "3: 1--3 failed")])
 def test_the_worst_failure_of_the_triangle_has_its_longest_route(browser, tmp_path, latency, colour):
     """Each detour has two hops, so the latency decides. Only the detour around 1--3 takes the link 1--2."""
-    open_example(browser, tmp_path, "triangle/topology.yaml", ("latency_ms: 5,", f"latency_ms: {latency},"))
+    open_example(browser, tmp_path, "topologies/triangle/topology.yaml", ("latency_ms: 5,", f"latency_ms: {latency},"))
     assert text_of(browser, "#case-table td:last-child").splitlines()[-2:] == ["2 of 3 hops", colour]

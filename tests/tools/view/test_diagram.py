@@ -40,7 +40,7 @@ def test_only_the_filter_that_loops_is_red(tmp_path: Path) -> None:
 
 @pytest.mark.slow
 def test_a_broken_requirement_marks_the_filter_to_change(tmp_path: Path) -> None:
-    shutil.copytree(EXAMPLES / "requirements", tmp_path, dirs_exist_ok=True)
+    shutil.copytree(EXAMPLES / "formats/requirements", tmp_path, dirs_exist_ok=True)
     standby = tmp_path / "standby.conf"
     standby.write_text(standby.read_text().replace("telemetry", "telemetri"))
     (picture,) = gather([str(path) for path in sorted(tmp_path.iterdir())], OPTIONS).pictures

@@ -44,7 +44,7 @@ links: [{from: "line-{p}-{n}", to: "plant-{p}", topics: ["data/{n}/#"]}]
 topics:
   "data/1/#": {publishers: [line-east-1], subscribers: [plant-east]}
 """
-ROUTERS = (CHECKOUT / "examples" / "estates" / "routers.yaml").read_text()
+ROUTERS = (CHECKOUT / "examples" / "topologies" / "estates" / "routers.yaml").read_text()
 
 
 @pytest.fixture(scope="module")

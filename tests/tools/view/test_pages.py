@@ -75,7 +75,7 @@ def test_json_in_a_script_cannot_end_it() -> None:
 
 @pytest.mark.slow
 def test_the_page_loads_nothing() -> None:
-    found = _page("triangle/topology.yaml")
+    found = _page("topologies/triangle/topology.yaml")
     assert not [attributes for _, attributes in found.elements if "src" in attributes]
     assert [attributes["href"] for name, attributes in found.elements if name == "link"] == ["data:,"]
     assert not re.search(r"@import|url\((?!#)", "".join(found.texts["style"]))
@@ -85,7 +85,7 @@ def test_the_page_loads_nothing() -> None:
 
 @pytest.mark.slow
 def test_its_policy_names_what_it_runs_and_nothing_else() -> None:
-    found = _page("triangle/topology.yaml")
+    found = _page("topologies/triangle/topology.yaml")
     (policy,) = [
         attributes["content"] for name, attributes in found.elements if name == "meta" and "http-equiv" in attributes
     ]
@@ -105,7 +105,16 @@ def test_two_processes_write_the_same_bytes(tmp_path: Path) -> None:
     written = []
     for seed in ("1", "2"):
         out = tmp_path / f"{seed}.html"
-        command = [sys.executable, "-m", "momlint", "view", "-q", str(EXAMPLES / "six-brokers"), "-o", str(out)]
+        command = [
+            sys.executable,
+            "-m",
+            "momlint",
+            "view",
+            "-q",
+            str(EXAMPLES / "topologies/six-brokers"),
+            "-o",
+            str(out),
+        ]
         subprocess.run(command, check=True, env={**os.environ, "PYTHONHASHSEED": seed})
         written.append(out.read_bytes())
     assert written[0] == written[1]
@@ -117,7 +126,7 @@ def _finding(data: dict[str, Any], code: str) -> dict[str, Any]:
 
 @pytest.mark.slow
 def test_a_finding_shows_the_expected_path() -> None:
-    found = _page("six-brokers/misrouted.yaml")
+    found = _page("topologies/six-brokers/misrouted.yaml")
     finding = _finding(found.data, "MOM303")
     names = [broker["id"] for broker in found.data["estates"][0]["brokers"]]
     assert (finding["severity"], finding["line"]) == ("error", 36)
@@ -158,7 +167,7 @@ def test_each_duplicate_of_a_bridged_message_has_a_path(tmp_path: Path) -> None:
 
 
 def test_native_files_are_drawn_and_a_loop_is_shown() -> None:
-    found = _page("bridges/north.conf", "bridges/south.conf")
+    found = _page("products/bridges/north.conf", "products/bridges/south.conf")
     finding = _finding(found.data, "MOM801")
     (topology,) = found.data["estates"]
     names = [broker["id"] for broker in topology["brokers"]]
@@ -182,7 +191,7 @@ def test_an_undelivered_bridged_message_is_marked_lost(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize(
     ("name", "kind", "brokers"),
-    [("sites/report/three-sites-1.yaml", "sites", 3), ("clients/live-list.yaml", "none", 0)],
+    [("protocols/sites/report/three-sites-1.yaml", "sites", 3), ("protocols/clients/live-list.yaml", "none", 0)],
 )
 def test_other_kinds_of_topology_are_drawn_where_possible(name: str, kind: str, brokers: int) -> None:
     (topology,) = _page(name).data["estates"]
@@ -204,7 +213,7 @@ def test_a_missing_file_is_reported() -> None:
 
 
 def test_the_diagram_in_the_docs_is_current() -> None:
-    gathered = gather([str(EXAMPLES / "triangle" / "topology.yaml")], Options(engine="graph"))
+    gathered = gather([str(EXAMPLES / "topologies/triangle" / "topology.yaml")], Options(engine="graph"))
     (picture,) = gathered.pictures
     (pair,) = [candidate for candidate in picture.pairs if (candidate.tail, candidate.head) == (0, 1)]
     drawn = svg(picture, 1, picture.ways[pair.others[1].ways[0]])
@@ -213,5 +222,5 @@ def test_the_diagram_in_the_docs_is_current() -> None:
 
 @pytest.mark.slow
 def test_the_diagram_in_the_readme_is_current() -> None:
-    (picture,) = gather([str(EXAMPLES / "requirements" / "topology.yaml")], Options(engine="graph")).pictures
+    (picture,) = gather([str(EXAMPLES / "formats/requirements" / "topology.yaml")], Options(engine="graph")).pictures
     assert svg(picture) == (CHECKOUT / "docs" / "images" / "view-requirements.svg").read_text(encoding="utf-8")

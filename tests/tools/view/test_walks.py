@@ -20,11 +20,11 @@ from tests.support.oracles import Oracle
 from tests.support.paths import CHECKOUT
 
 EXAMPLES = [
-    "triangle/topology.yaml",
-    "six-brokers/misrouted.yaml",
-    "six-brokers/broker-1-failed.yaml",
-    "three-brokers/slip.yaml",
-    "ring/topology.yaml",
+    "topologies/triangle/topology.yaml",
+    "topologies/six-brokers/misrouted.yaml",
+    "topologies/six-brokers/broker-1-failed.yaml",
+    "topologies/three-brokers/slip.yaml",
+    "topologies/ring/topology.yaml",
 ]
 
 
@@ -43,7 +43,7 @@ def _says(picture: Picture, tail: str, head: str, state: int) -> tuple[str, list
 
 
 def test_the_triangle_has_the_expected_paths() -> None:
-    picture = _drawn("triangle/topology.yaml")
+    picture = _drawn("topologies/triangle/topology.yaml")
     assert [(state.name, state.links, state.brokers) for state in picture.states] == [
         ("1", (), ()),
         ("2", (0,), ()),
@@ -59,18 +59,20 @@ def test_the_triangle_has_the_expected_paths() -> None:
 
 
 def test_each_hop_has_its_line() -> None:
-    gathered = gather([str(CHECKOUT / "examples" / "triangle" / "topology.yaml")], Options(engine="graph"))
+    gathered = gather(
+        [str(CHECKOUT / "examples" / "topologies" / "triangle" / "topology.yaml")], Options(engine="graph")
+    )
     picture = gathered.pictures[0]
     (pair,) = [candidate for candidate in picture.pairs if (candidate.tail, candidate.head) == (0, 1)]
     way = picture.ways[pair.others[1].ways[0]]
-    text = (CHECKOUT / "examples" / "triangle" / "topology.yaml").read_text().splitlines()
+    text = (CHECKOUT / "examples" / "topologies" / "triangle" / "topology.yaml").read_text().splitlines()
     lines = [text[gathered.places.spots[at][1] - 1].strip() for at in way.lines]
     assert lines == ["- {to: 2, via: 3, colours: [2]}", "- {to: 2, via: 2, colours: [1, 2, 3]}"]
     assert [picture.links[cable].id for cable in way.cables] == ["1--3", "fibre-a"]
 
 
 def test_an_undelivered_message_has_a_reason() -> None:
-    picture = _drawn("six-brokers/misrouted.yaml")
+    picture = _drawn("topologies/six-brokers/misrouted.yaml")
     (pair,) = [candidate for candidate in picture.pairs if (candidate.tail, candidate.head) == (0, 4)]
     way = picture.ways[pair.usual.ways[0]]
     assert (pair.usual.status, way.says) == ("lost", "stopped at 6: it has no next hop for 5")

@@ -173,6 +173,6 @@ def test_an_edit_of_zookeeper_is_judged_or_named(old, new, effects):
 
 
 def test_an_edit_of_a_container_in_terraform_is_named():
-    module = (Path(__file__).parents[4] / "examples/ecs/main.tf").read_text()
+    module = (Path(__file__).parents[4] / "examples/formats/ecs/main.tf").read_text()
     report = check_change(module, module.replace("mosquitto:2", "mosquitto:2.1"))
     assert {*effects_in(report)} == {"MOM848 note"}

@@ -15,7 +15,7 @@ from tests.support.paths import CHECKOUT
 from tests.support.repositories import check, run, verdict, write
 from tests.support.verdicts import proved_routes
 
-EXAMPLE = CHECKOUT / "examples" / "services"
+EXAMPLE = CHECKOUT / "examples" / "formats" / "services"
 
 
 @pytest.fixture(autouse=True)

@@ -48,18 +48,18 @@ def locs(answer: CheckedSpec) -> list[str]:
 
 class TestSixBrokers:
     def test_every_topic_arrives(self) -> None:
-        overlay, names = load("six-brokers/topology.yaml")
+        overlay, names = load("topologies/six-brokers/topology.yaml")
         for model in (render_overlay(overlay, names), render_addresses(overlay, names)):
             assert all(answer.holds for answer in run(nusmv(), model))
 
     def test_one_path_is_a_part_of_another(self) -> None:
         """Topic A goes 1, 2, 4, 5: with it proved, 1 → 2 needs no specification of its own."""
-        overlay, names = load("six-brokers/topology.yaml")
+        overlay, names = load("topologies/six-brokers/topology.yaml")
         assert render_overlay(overlay, names, all_pairs=True, loops=False).count("SPEC") == 6
         assert render_overlay(overlay, names, loops=False).count("SPEC") == 5
 
     def test_the_counterexample_is_1_2_4_6(self) -> None:
-        overlay, names = load("six-brokers/misrouted.yaml")
+        overlay, names = load("topologies/six-brokers/misrouted.yaml")
         for model in (
             render_overlay(overlay, names, all_pairs=True, loops=False),
             render_overlay(overlay, names, all_pairs=True, loops=False, literal=True),
@@ -75,7 +75,7 @@ class TestSixBrokers:
         assert [state["loc"] for state in answer.trace.states] == ["1", "2", "4", "6"]
 
     def test_addresses_are_in_the_trace(self) -> None:
-        overlay, names = load("six-brokers/misrouted.yaml")
+        overlay, names = load("topologies/six-brokers/misrouted.yaml")
         (wrong,) = (a for a in run(nusmv(), render_addresses(overlay, names, all_pairs=True)) if not a.holds)
         assert wrong.counterexample is not None
         first = wrong.counterexample.states[0]
@@ -85,7 +85,7 @@ class TestSixBrokers:
     def test_ef_matches_af(self) -> None:
         """A message has only one path, so EF and AF are equivalent."""
         for example, expected in (("topology", True), ("misrouted", False)):
-            overlay, names = load(f"six-brokers/{example}.yaml")
+            overlay, names = load(f"topologies/six-brokers/{example}.yaml")
             answer = decide_spec(overlay, names, "src = 1 & dest = 5 -> EF loc = dest", "ctl")
             assert isinstance(answer, SpecTrue if expected else SpecFalse)
 
@@ -96,7 +96,7 @@ class TestSixBrokers:
   C: {publishers: [5], subscribers: [1, 6]}
 """
         after = before.replace("publishers: [1]", "publishers: [2]").replace("[1, 6]", "[3, 6]")
-        overlay, names = load("six-brokers/topology.yaml", (before, after))
+        overlay, names = load("topologies/six-brokers/topology.yaml", (before, after))
         answers = run(nusmv(), render_overlay(overlay, names, all_pairs=True))
         assert all(answer.holds for answer in answers)
         assert len(answers) == 5 + 6
@@ -115,7 +115,7 @@ class TestFiftyBrokers:
     )
     def test_the_fault_is_named(self, example: str, kind: str, brokers: tuple[str, ...]) -> None:
         """NuSMV and the graph engine find the same broken pairs and locate the same link or broker."""
-        overlay, names = load(f"fifty-brokers/{example}.yaml")
+        overlay, names = load(f"topologies/fifty-brokers/{example}.yaml")
         expected = [Located(0, kind, tuple(names.brokers.index(broker) for broker in brokers))]  # type: ignore[arg-type]
         verdicts = []
         for engine in (SmvEngine(walk, nusmv()), GraphEngine()):
@@ -126,8 +126,8 @@ class TestFiftyBrokers:
         assert verdicts[0] == verdicts[1]
 
     def test_exactly_the_pairs_whose_path_uses_the_link_fail(self) -> None:
-        healthy, names = load("fifty-brokers/topology.yaml")
-        broken, _ = load("fifty-brokers/link-13-17-failed.yaml")
+        healthy, names = load("topologies/fifty-brokers/topology.yaml")
+        broken, _ = load("topologies/fifty-brokers/link-13-17-failed.yaml")
         a, b = names.brokers.index("13"), names.brokers.index("17")
         n = healthy.n
         using = []
@@ -145,7 +145,7 @@ class TestFiftyBrokers:
         assert a * n + names.brokers.index("1") in using
 
     def test_the_healthy_overlay(self) -> None:
-        overlay, names = load("fifty-brokers/topology.yaml")
+        overlay, names = load("topologies/fifty-brokers/topology.yaml")
         assert isinstance(SmvEngine(walk, nusmv()).decide(overlay, question("arrive", overlay)), QueryProved)
         answers = run(nusmv(), render_overlay(overlay, names), traces=False)
         assert all(answer.holds for answer in answers)
@@ -153,7 +153,7 @@ class TestFiftyBrokers:
 
 class TestTriangle:
     def test_in_every_colour(self) -> None:
-        overlay, names = load("triangle/topology.yaml")
+        overlay, names = load("topologies/triangle/topology.yaml")
         assert overlay.colours == 4
         for literal in (False, True):
             assert all(a.holds for a in run(nusmv(), render_overlay(overlay, names, literal=literal)))
@@ -163,7 +163,7 @@ class TestTriangle:
     def test_route_over_the_failed_link_is_found(self) -> None:
         """In colour F(1,3), broker 3 wrongly routes to broker 1 over the failed link."""
         overlay, names = load(
-            "triangle/topology.yaml", ("- {to: 1, via: 2, colours: [3]}", "- {to: 1, via: 1, colours: [3]}")
+            "topologies/triangle/topology.yaml", ("- {to: 1, via: 2, colours: [3]}", "- {to: 1, via: 1, colours: [3]}")
         )
         for literal in (False, True):
             answers = run(nusmv(), render_overlay(overlay, names, literal=literal, loops=False, all_pairs=True))

@@ -17,7 +17,7 @@ from tests.support.paths import CHECKOUT
 from tests.support.timing import HANG_SECONDS, work_seconds
 
 FOLDER = Path(__file__).parent / "cases" / "hostile"
-TRIANGLE = CHECKOUT / "examples" / "triangle" / "topology.yaml"
+TRIANGLE = CHECKOUT / "examples" / "topologies" / "triangle" / "topology.yaml"
 HEAD = "momlint: 1\nbrokers: {1: , 2: }\nlinks: [{between: [1, 2]}]\n"
 
 
@@ -166,7 +166,7 @@ def test_merge_key_expansion_is_limited(tmp_path: Path) -> None:
 def test_a_full_disk_keeps_the_old_report(tmp_path: Path) -> None:
     """A file size limit simulates the full disk."""
     (tmp_path / "r.json").write_text("OLD")
-    fifty = str(CHECKOUT / "examples" / "fifty-brokers")
+    fifty = str(CHECKOUT / "examples" / "topologies" / "fifty-brokers")
     arguments = ["check", fifty, "--format", "json", "--output", str(tmp_path / "r.json")]
     ran = momlint(*arguments, before='ulimit -f 1; trap "" XFSZ; PYTHONDONTWRITEBYTECODE=1')
     assert ran.returncode == 2

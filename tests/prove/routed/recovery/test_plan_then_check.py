@@ -101,7 +101,7 @@ def documents(name: str) -> nx.Graph:
         assert (graph.number_of_nodes(), graph.number_of_edges()) == (32, 64)
         pairs = [(a + 1, b + 1) for a, b in graph.edges]
     elif name == "fifty":
-        text = (CHECKOUT / "examples" / "fifty-brokers" / "topology.yaml").read_text()
+        text = (CHECKOUT / "examples" / "topologies" / "fifty-brokers" / "topology.yaml").read_text()
         pairs = [tuple(link["between"]) for link in yaml.safe_load(text)["links"]]
     else:
         pairs = {"triangle": [(1, 2), (1, 3), (2, 3)], "six": [(1, 2), (2, 3), (2, 4), (4, 5), (4, 6)]}[name]

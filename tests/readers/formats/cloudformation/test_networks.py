@@ -14,7 +14,7 @@ from tests.support.paths import CHECKOUT
 from tests.support.repositories import check, codes, inspect, run, verdict, write
 
 pytestmark = pytest.mark.usefixtures("repository")
-EXAMPLE = (CHECKOUT / "examples/cloudformation/network.yaml").read_text()
+EXAMPLE = (CHECKOUT / "examples/formats/cloudformation/network.yaml").read_text()
 CLEAN = EXAMPLE.replace('Default: "false"', 'Default: "true"')
 ENDPOINT = "!Select [0, !GetAtt Hub.OpenWireEndpoints]"
 SECTIONS = """Conditions:

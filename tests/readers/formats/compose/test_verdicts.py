@@ -20,7 +20,7 @@ def deploy(edge: str, files: dict[str, str]) -> None:
 
 
 def test_example_reports_the_loop_in_the_inline_config() -> None:
-    folder = CHECKOUT / "examples/compose"
+    folder = CHECKOUT / "examples/formats/compose"
     (finding,) = check(str(folder)).findings
     line, column = finding.span.start
     assert finding.code == "MOM801"

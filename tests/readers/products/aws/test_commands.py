@@ -13,7 +13,7 @@ from tests.support.paths import CHECKOUT
 from tests.support.repositories import check, codes, mosquitto, run, verdict, write
 
 pytestmark = pytest.mark.usefixtures("repository")
-EXAMPLE = (CHECKOUT / "examples/aws/main.tf").read_text(encoding="utf-8")
+EXAMPLE = (CHECKOUT / "examples/products/aws/main.tf").read_text(encoding="utf-8")
 CLEAN = EXAMPLE.replace("= aws_sns_topic.orders.arn } }", "= [aws_sns_topic.orders.arn, aws_sns_topic.refunds.arn] } }")
 ROUTE = ("--from", "bus/shop", "--to", "queue/review")
 

@@ -170,7 +170,7 @@ def test_a_certificate_names_the_distribution_as_uncovered():
 
 @pytest.mark.slow
 def test_the_retail_example_fails_once_without_its_address_sections():
-    shutil.copytree(CHECKOUT / "examples/retail", "retail")
+    shutil.copytree(CHECKOUT / "examples/topologies/retail", "retail")
     template = Path("retail/deploy/qdrouterd.conf.j2")
     template.write_text(template.read_text().partition("{% for prefix")[0])
     report = check("retail", ignore=["MOM407", "MOM501"])

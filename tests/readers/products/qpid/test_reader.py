@@ -144,7 +144,7 @@ def test_manifest_findings_point_at_the_router(tmp_path: Path) -> None:
 
 
 def test_inventory_lists_the_routers() -> None:
-    tables = tables_of(str(CHECKOUT / "examples/qpid/topology.yaml"), Options(engine="graph"))
+    tables = tables_of(str(CHECKOUT / "examples/products/qpid/topology.yaml"), Options(engine="graph"))
     assert [config.product for config in tables.configs] == ["qpid"] * 4
     assert sorted(link.cost for link in tables.links) == [1, 2, 3, 10]
 

@@ -24,7 +24,7 @@ LIMITS = SolverLimits(10**9)
 
 
 def proof(example: str) -> tuple[Compiled, tuple[Excluded, ...]]:
-    form = form_of((EXAMPLES / "clients" / example).read_text())
+    form = form_of((EXAMPLES / "protocols/clients" / example).read_text())
     answer = decide(form, ClientQuery(form.properties[0].never))
     invariant = invariant_of(answer)
     assert answer.model is not None
@@ -51,7 +51,7 @@ def test_invalid_invariant_is_rejected_with_a_reason() -> None:
 
 def test_reachable_violation_cannot_be_excluded() -> None:
     """Excluding two leaders is not a valid invariant with two workers."""
-    form = form_of((EXAMPLES / "clients" / "two-workers.yaml").read_text())
+    form = form_of((EXAMPLES / "protocols/clients" / "two-workers.yaml").read_text())
     answer = decide(form, ClientQuery(form.properties[0].never))
     assert answer.model is not None
     worlds, _ = everything(answer.model)
@@ -62,7 +62,7 @@ def test_reachable_violation_cannot_be_excluded() -> None:
 def test_role_count_is_part_of_the_proof() -> None:
     model, invariant = proof("lock-for-two.yaml")
     assert violation(model, invariant, LIMITS) is None
-    free = form_of((EXAMPLES / "clients" / "lock-for-any.yaml").read_text())
+    free = form_of((EXAMPLES / "protocols/clients" / "lock-for-any.yaml").read_text())
     other = decide(free, ClientQuery(free.properties[0].never)).model
     assert other is not None
     if len(other.states) == len(model.states) and len(other.worlds) == len(model.worlds):
@@ -79,8 +79,8 @@ def test_other_solvers_read_the_scripts() -> None:
 def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.chdir(tmp_path)
     for name in ("one-worker", "live-list"):
-        shutil.copy(EXAMPLES / "clients" / f"{name}.yaml", tmp_path)
-    shutil.copy(EXAMPLES / "triangle" / "topology.yaml", tmp_path / "triangle.yaml")
+        shutil.copy(EXAMPLES / "protocols/clients" / f"{name}.yaml", tmp_path)
+    shutil.copy(EXAMPLES / "topologies/triangle" / "topology.yaml", tmp_path / "triangle.yaml")
     return tmp_path
 
 

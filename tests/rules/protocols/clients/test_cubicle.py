@@ -13,7 +13,7 @@ from tests.rules.protocols.clients.reading import form_of
 from tests.support.budget import SCALE
 from tests.support.paths import CHECKOUT
 
-EXAMPLES = CHECKOUT / "examples" / "clients"
+EXAMPLES = CHECKOUT / "examples" / "protocols" / "clients"
 MODELS = 15 * SCALE
 MOST = 300
 
@@ -43,7 +43,7 @@ def test_examples(example: str, clients: int, steps: int | None, capsys: pytest.
 
 
 def test_rendering_without_the_required_section_fails(capsys: pytest.CaptureFixture[str]) -> None:
-    assert main(["render", "--to", "cub", str(EXAMPLES.parent / "triangle" / "topology.yaml")]) == 2
+    assert main(["render", "--to", "cub", str(EXAMPLES.parents[1] / "topologies" / "triangle" / "topology.yaml")]) == 2
     assert "found no `pubsub`" in capsys.readouterr().err
     assert main(["render", "--to", "smv", str(EXAMPLES / "one-worker.yaml")]) == 2
     assert "found no brokers" in capsys.readouterr().err

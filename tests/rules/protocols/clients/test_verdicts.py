@@ -85,7 +85,7 @@ def test_very_many_clients_are_not_counted_one_by_one() -> None:
     assert (answer.holds, answer.trace) == (False, None)
     assert answer.reason == "a violation exists, but 2,000,000,000 clients are too many for a trace; lower `count`"
     safe = (
-        (CHECKOUT / "examples/clients/one-worker.yaml")
+        (CHECKOUT / "examples/protocols/clients/one-worker.yaml")
         .read_text()
         .replace("start: init", "start: init\n      count: 1000000")
     )
@@ -112,10 +112,10 @@ def test_fixed_counts_fall_back_to_exhaustive_search(monkeypatch: pytest.MonkeyP
     """If the backward search exceeds its budget, the property is still proved, but without a certificate."""
     monkeypatch.setattr(queries, "_MAX_CUBES", 0)
     monkeypatch.setattr(queries, "search", out_of_budget)
-    form = form_of((CHECKOUT / "examples/clients/lock-for-two.yaml").read_text())
+    form = form_of((CHECKOUT / "examples/protocols/clients/lock-for-two.yaml").read_text())
     answer = decide(form, ClientQuery(form.properties[0].never))
     assert (answer.holds, answer.reached) == (True, None)
-    report = report_of((CHECKOUT / "examples/clients/lock-for-two.yaml").read_text(), certificate_folder=".")
+    report = report_of((CHECKOUT / "examples/protocols/clients/lock-for-two.yaml").read_text(), certificate_folder=".")
     assert report.findings == []
     assert (report.certificates, len(report.uncertified)) == ([], 1)
 
@@ -126,7 +126,7 @@ def out_of_budget(*_: object) -> None:
 
 def test_invalid_trace_is_reported_as_disagreement(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(ClientReplay, "violates", lambda *_: False)
-    report = report_of((CHECKOUT / "examples/clients/two-workers.yaml").read_text())
+    report = report_of((CHECKOUT / "examples/protocols/clients/two-workers.yaml").read_text())
     assert [(finding.code, finding.message) for finding in report.findings] == [
         (
             "MOM902",
@@ -138,7 +138,7 @@ def test_invalid_trace_is_reported_as_disagreement(monkeypatch: pytest.MonkeyPat
 
 def test_rejected_proof_is_reported_as_disagreement(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(certificate, "violation", lambda *_: "something bad is not excluded")
-    text = (CHECKOUT / "examples/clients/one-worker.yaml").read_text()
+    text = (CHECKOUT / "examples/protocols/clients/one-worker.yaml").read_text()
     assert [(finding.code, finding.message) for finding in report_of(text).findings] == [
         (
             "MOM902",
@@ -154,7 +154,7 @@ def test_search_verdict_survives_a_solver_timeout(monkeypatch: pytest.MonkeyPatc
         raise GaveUp("the solver found no answer")
 
     monkeypatch.setattr(certificate, "violation", gives_up)
-    text = (CHECKOUT / "examples/clients/one-worker.yaml").read_text()
+    text = (CHECKOUT / "examples/protocols/clients/one-worker.yaml").read_text()
     report = report_of(text)
     assert (report.findings, report.proof.engines, report.proof.decided_twice) == ([], ("graph",), 0)
     report = report_of(text, engine="smt")
@@ -165,7 +165,7 @@ def test_search_verdict_survives_a_solver_timeout(monkeypatch: pytest.MonkeyPatc
 
 def test_undecided_property_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(queries, "search", out_of_budget)
-    report = report_of((CHECKOUT / "examples/clients/one-worker.yaml").read_text())
+    report = report_of((CHECKOUT / "examples/protocols/clients/one-worker.yaml").read_text())
     assert [(finding.code, finding.message) for finding in report.findings] == [
         ("MOM901", "undecided: whether property `one leader` holds: the search stops")
     ]
@@ -231,7 +231,7 @@ pubsub:
 
 
 def test_the_counts_of_a_report() -> None:
-    text = (CHECKOUT / "examples/clients/alarm-acknowledged.yaml").read_text()
+    text = (CHECKOUT / "examples/protocols/clients/alarm-acknowledged.yaml").read_text()
     report = report_of(text)
     assert (report.summary.properties, report.summary.errors) == (2, 1)
     assert (report.proof.false_claims, report.proof.questions, report.proof.decided_twice) == (1, 2, 1)
@@ -243,7 +243,7 @@ def test_the_counts_of_a_report() -> None:
 
 def test_brokers_are_checked_alongside_clients() -> None:
     text = (
-        CHECKOUT / "examples/clients/two-workers.yaml"
+        CHECKOUT / "examples/protocols/clients/two-workers.yaml"
     ).read_text() + "brokers: {a: , b: , lone: }\nlinks: [{between: [a, b]}]\n"
     assert {finding.code for finding in report_of(text).findings} >= {"MOM851", "MOM203"}
 
@@ -252,7 +252,7 @@ def test_brokers_are_checked_alongside_clients() -> None:
 def test_routed_topology_does_not_import_pubsub() -> None:
     code = (
         "import sys; from momlint.cli import main\n"
-        "main(['check', '--quiet', 'examples/triangle/topology.yaml'])\n"
+        "main(['check', '--quiet', 'examples/topologies/triangle/topology.yaml'])\n"
         "print([name for name in sys.modules if name.startswith('momlint.analysers.clients')])"
     )
     done = subprocess.run(

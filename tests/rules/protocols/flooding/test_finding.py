@@ -30,7 +30,7 @@ simulation:
   pcrt: {wrap: naive}
 """
 SERIAL = TRIANGLE.replace("naive", "serial")
-SIX = CHECKOUT / "examples" / "simulation" / "six-brokers.yaml"
+SIX = CHECKOUT / "examples" / "topologies" / "simulation" / "six-brokers.yaml"
 
 
 def report_of(text: str, **options: object) -> Report:

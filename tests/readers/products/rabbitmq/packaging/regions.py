@@ -2,7 +2,7 @@
 
 from tests.support.paths import CHECKOUT
 
-EXAMPLE = CHECKOUT / "examples" / "rabbitmq-regions"
+EXAMPLE = CHECKOUT / "examples" / "products" / "rabbitmq-regions"
 REGIONS = {path.relative_to(EXAMPLE).as_posix(): path.read_text() for path in sorted(EXAMPLE.rglob("*.yaml"))}
 REQUIRED = REGIONS | {
     "topology.yaml": """\
