@@ -1,7 +1,4 @@
-"""The names, labels and options that Bitnami's charts share.
-
-Derives the placement rules and the disruption budget of a StatefulSet in Bitnami's charts.
-"""
+"""Derives what Bitnami's charts share: names, labels, options, placement rules and the disruption budget."""
 
 from __future__ import annotations
 

@@ -1,10 +1,10 @@
-"""Describes ActiveMQ and Artemis brokers as clusters for the failure analysis.
+"""Describes the stores of ActiveMQ and Artemis brokers, for the analysis of failures.
+
+Such a broker keeps all its persistent messages in one `Journal`. `Clusters` groups the brokers.
 
 A cluster here is one broker alone, or an active broker with its backups. Each backup keeps its nodes and its name.
 Every member can run all these nodes, so the active node and its links work as long as one member works. A link that
 cannot follow a failover is *tied*: it gets a store of its own, held by the members that can serve it.
-
-Describes the journal in which an ActiveMQ or Artemis broker keeps all its persistent messages.
 """
 
 from __future__ import annotations
@@ -48,45 +48,6 @@ class Journal(NamedTuple):
     #: Whether the folder may be on a network file system that the repository does not show.
     may_be_mounted: bool = False
     is_in_database: bool = False
-
-
-class StoredQueue(NamedTuple):
-    """A queue of the node `key`. `journal` replaces the node's own."""
-
-    key: str
-    name: str
-    location: Location
-    journal: Journal | None = None
-
-
-class JournalHost(NamedTuple):
-    """A broker with the journal of each node, by its key. `replicas` names its processes if it has several."""
-
-    broker: Broker
-    journals: Mapping[str, Journal]
-    replicas: Sequence[str] = ()
-
-
-class FailoverGroup(NamedTuple):
-    """An active broker, which is the first of `hosts`, and its backups. `copies` is None if it may have others."""
-
-    hosts: Sequence[JournalHost]
-    copies: int | None = 1
-    assumes: tuple[str, ...] = ()
-    #: Set if a setting prevents every failover.
-    blocked_failover: StoreSetting | None = None
-    #: The other active brokers, if all are known and a failover needs `votes_needed` of them.
-    voters: Sequence[Broker] = ()
-    votes_needed: int = 0
-
-
-class LinkFailover(NamedTuple):
-    """How a product's links behave after a failover to a backup."""
-
-    #: Whether the given backup starts a link of its active broker.
-    takes_over: Callable[[Broker, Link], bool]
-    #: Whether a link learns the address of a backup from the broker that it connects to.
-    finds_backup: Callable[[Link], bool]
 
 
 class Clusters:
@@ -265,6 +226,45 @@ class Clusters:
             links=(id_,),
             holds_nothing=True,
         )
+
+
+class StoredQueue(NamedTuple):
+    """A queue of the node `key`. `journal` replaces the node's own."""
+
+    key: str
+    name: str
+    location: Location
+    journal: Journal | None = None
+
+
+class JournalHost(NamedTuple):
+    """A broker with the journal of each node, by its key. `replicas` names its processes if it has several."""
+
+    broker: Broker
+    journals: Mapping[str, Journal]
+    replicas: Sequence[str] = ()
+
+
+class FailoverGroup(NamedTuple):
+    """An active broker, which is the first of `hosts`, and its backups. `copies` is None if it may have others."""
+
+    hosts: Sequence[JournalHost]
+    copies: int | None = 1
+    assumes: tuple[str, ...] = ()
+    #: Set if a setting prevents every failover.
+    blocked_failover: StoreSetting | None = None
+    #: The other active brokers, if all are known and a failover needs `votes_needed` of them.
+    voters: Sequence[Broker] = ()
+    votes_needed: int = 0
+
+
+class LinkFailover(NamedTuple):
+    """How a product's links behave after a failover to a backup."""
+
+    #: Whether the given backup starts a link of its active broker.
+    takes_over: Callable[[Broker, Link], bool]
+    #: Whether a link learns the address of a backup from the broker that it connects to.
+    finds_backup: Callable[[Link], bool]
 
 
 def traffic(route: Route) -> tuple[object, ...]:

@@ -1,13 +1,13 @@
-"""Fills a template before the MQTT and NATS parsers read it, because a value may hold several words.
+"""Prepares a configuration template for a parser that does not know the template's syntax.
 
-Placeholders with a value are filled. The others are hidden: their characters move to a private-use plane, so that a
-parser reads each as part of one word. A conditional or repeated block (Jinja, Go, ERB, Terraform) becomes one hidden
-placeholder, because its content may never reach the broker.
-A ``.j2`` file is rendered first, so only its unknown conditions and loops remain.
+The MQTT and NATS readers use `FilledTemplate` before they parse, because a value may hold several words. Placeholders
+with a value are filled. The others are hidden: their characters move to a private-use plane, so that a parser reads
+each as part of one word. A conditional or repeated block (Jinja, Go, ERB, Terraform) becomes one hidden placeholder,
+because its content may never reach the broker. A ``.j2`` file is rendered first, so only its unknown conditions and
+loops remain.
 
-Hides Jinja, Go and ERB template syntax from the XML, JSON and properties parsers, without moving any text.
-
-These readers fill placeholders after parsing. `momlint.readers.products.templates` fills them before.
+The readers of XML, JSON and properties fill placeholders after they parse. For them, `mask_template` hides Jinja, Go
+and ERB syntax without moving any text.
 """
 
 from __future__ import annotations
@@ -110,6 +110,34 @@ class FilledTemplate:
         return self._input[slice(*self._range(start, end))]
 
 
+def mask_template(broker: BrokerBuilder, number: int) -> tuple[str, bool]:
+    """Return a configuration file's text without template statements, and whether it had any.
+
+    Each statement is reported as MOM816. The content of a condition or loop is blanked too, because it may not be
+    rendered. An expression becomes a ``{{ }}`` placeholder without quotes or angle brackets.
+    """
+    text = broker.texts[number][1]
+    pieces: list[str] = []
+    done, depth, has_statements = 0, 0, False
+    for tag in _TAG_OR_EXPRESSION.finditer(text.text):
+        before, done = text.text[done : tag.start()], tag.end()
+        pieces.append(_blank(before) if depth else before)
+        code = code_of(tag)
+        if not code or (depth and tag["expression"]):
+            pieces.append(_blank(tag[0]))
+            continue
+        if tag["expression"]:
+            pieces.append("{{" + re.sub(r"""["'<>&=,@{}\\]""", " ", tag[0][2:-2]) + "}}")
+            continue
+        if not depth:
+            has_statements = True
+            at = At(*text.place(tag.start()), *text.place(tag.end()), number)
+            broker.incomplete(at, phrase("template-statement"), RENDER)
+        depth = max(depth + depth_change(code), 0)
+        pieces.append(_blank(tag[0]))
+    return "".join(pieces) + text.text[done:], has_statements
+
+
 def _render_jinja(broker: BrokerBuilder, number: int, variables: Mapping[str, str]) -> RenderedFile | None:
     file, text = broker.texts[number]
     if not file.endswith((".j2", ".jinja", ".jinja2")):
@@ -183,34 +211,6 @@ def _replacement(text: str, start: int, end: int, harmless: Callable[[str], obje
     if all(not line or line.startswith(("#", "//")) or harmless(line) for line in lines):
         return ""
     return f"\n{_BLOCK}\n"
-
-
-def mask_template(broker: BrokerBuilder, number: int) -> tuple[str, bool]:
-    """Return a configuration file's text without template statements, and whether it had any.
-
-    Each statement is reported as MOM816. The content of a condition or loop is blanked too, because it may not be
-    rendered. An expression becomes a ``{{ }}`` placeholder without quotes or angle brackets.
-    """
-    text = broker.texts[number][1]
-    pieces: list[str] = []
-    done, depth, has_statements = 0, 0, False
-    for tag in _TAG_OR_EXPRESSION.finditer(text.text):
-        before, done = text.text[done : tag.start()], tag.end()
-        pieces.append(_blank(before) if depth else before)
-        code = code_of(tag)
-        if not code or (depth and tag["expression"]):
-            pieces.append(_blank(tag[0]))
-            continue
-        if tag["expression"]:
-            pieces.append("{{" + re.sub(r"""["'<>&=,@{}\\]""", " ", tag[0][2:-2]) + "}}")
-            continue
-        if not depth:
-            has_statements = True
-            at = At(*text.place(tag.start()), *text.place(tag.end()), number)
-            broker.incomplete(at, phrase("template-statement"), RENDER)
-        depth = max(depth + depth_change(code), 0)
-        pieces.append(_blank(tag[0]))
-    return "".join(pieces) + text.text[done:], has_statements
 
 
 def _blank(text: str) -> str:

@@ -6,10 +6,8 @@ as a RabbitMQ shovel.
 A name is a queue unless it starts with ``topic://`` (`AmqpSupport.createDestination`). A queue is independent of the
 topic of the same name, so the queues that transfers use are the topics of the extra broker ``NAME/queues``.
 
-Follows the virtual destinations that copy the messages of a link from another product, such as a shovel.
-
-A `Forward` is a virtual topic or composite destination. A `ForwardStep` is one copy that it makes, from a source name
-to a target name.
+Virtual destinations may copy the messages of a transfer, and `forward_steps` follows them. A `Forward` is a virtual
+topic or composite destination. A `ForwardStep` is one copy that it makes, from a source name to a target name.
 """
 
 from __future__ import annotations

@@ -1,9 +1,8 @@
-"""Reads a ``networkConnector`` element.
+"""Reads a ``networkConnector`` element, and checks how it reconnects.
 
-Reports a network connector whose ``failover:`` list reconnects by itself (MOM811). Confirmed on ActiveMQ 5.17.2.
-
-The connector does not notice the new connection, so it never builds its bridge again. That also happens after a restart
-of the only remote broker. ``masterslave:`` always leaves the reconnection to the connector.
+A connector whose ``failover:`` list reconnects by itself is reported (MOM811). The connector does not notice the new
+connection, so it never builds its bridge again. That also happens after a restart of the only remote broker.
+``masterslave:`` always leaves the reconnection to the connector. Confirmed on ActiveMQ 5.17.2.
 """
 
 from __future__ import annotations

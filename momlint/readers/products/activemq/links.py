@@ -3,12 +3,12 @@
 A `Bridge` is one direction of a connector to one remote broker. A `NodeId` is a file's id and the key of a broker in
 that file. An external broker has an empty id.
 
-Warns if the default TTL of 1 stops messages between two brokers of a connected network.
+Two checks concern the whole network:
 
-Finds the connectors that send a topic to the same broker more than once.
-
-Each network subscription receives its own copy. A broker merges the subscriptions that it creates for one remote
-subscriber, but not those for static destinations.
+- `check_default_ttl` warns if the default TTL of 1 stops messages between two brokers of a connected network.
+- `check_duplicates` finds the connectors that send a topic to the same broker more than once. Each network subscription
+  receives its own copy. A broker merges the subscriptions that it creates for one remote subscriber, but not those for
+  static destinations.
 """
 
 from __future__ import annotations

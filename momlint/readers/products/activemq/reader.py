@@ -1,6 +1,7 @@
 """Reads the brokers, listeners and network connectors of ActiveMQ Classic's ``activemq.xml``.
 
-Loads the Spring context of an ActiveMQ broker: imports, property files and beans that momlint does not model.
+The file is a Spring context, so `load_context` first loads its imports and property files, and finds the beans that
+momlint does not model.
 """
 
 from __future__ import annotations

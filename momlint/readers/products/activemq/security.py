@@ -1,8 +1,7 @@
-"""Reads who may log in to a broker, and what its network connectors log in with.
+"""Reads the authentication and authorisation of an ActiveMQ broker, and the logins of its network connectors.
 
-Decides whether an ``authorizationPlugin`` lets a network connector use every destination that it forwards.
-
-The entries that match a destination add up, so a more specific entry never withdraws a permission.
+An ``authorizationPlugin`` must let a connector use every destination that it forwards. The entries that match a
+destination add up, so a more specific entry never withdraws a permission.
 """
 
 from __future__ import annotations
@@ -46,6 +45,48 @@ def read_users(config: ActiveMqConfig, broker: XmlElement) -> UserList | None:
         case [] if _is_open(config, broker):
             return UserList(broker.at, admits_anonymous=True, admits_any_user=True, covers_all_ports=True)
     return None
+
+
+def read_credentials(config: ActiveMqConfig, connector: XmlElement, user_key: str, password_key: str) -> Credentials:
+    """Return the login in two attributes of a network connector."""
+    if any(child.name in (user_key, password_key, "property") for child in connector.children):
+        return UNKNOWN_CREDENTIALS
+    user, password = (shown_secret(config.broker, connector.attribute(key)) for key in (user_key, password_key))
+    return Credentials(user, password if config.is_final else None)
+
+
+def read_authorisation(broker: XmlElement) -> Authorisation | None:
+    """Return a broker's entries, and the users of its ``simpleAuthenticationPlugin``."""
+    plugins = [*broker.all("authorizationPlugin")]
+    if not plugins:
+        return None
+    authorisation = Authorisation(plugins[-1].at, {}, {(kind, action): [] for kind in KINDS for action in _ACTIONS})
+    logins = [element for element in broker.walk() if element.name.endswith("AuthenticationPlugin")]
+    if len(plugins) > 1 or any("groupClass" in element.attributes for element in plugins[0].walk()):
+        return authorisation
+    sections = plugins[0].all("authorizationEntries")
+    entries = [entry for section in sections for entry in section.all("authorizationEntry")]
+    for entry in entries:
+        for (kind, action), granted in authorisation.entries.items():
+            if kind in entry.attributes:
+                granted.append((pattern_of(attribute(entry, kind)), _groups(attribute(entry, action)), entry.at))
+    if len(logins) != 1:
+        return authorisation
+    for user in logins[0].all("authenticationUser"):
+        if name := attribute(user, "username"):
+            authorisation.groups[name] = _groups(attribute(user, "groups"))
+    if attribute(logins[0], "anonymousAccessAllowed") == "true":
+        authorisation.groups[""] = _groups(attribute(logins[0], "anonymousGroup", "anonymous"))
+    return authorisation
+
+
+def allows_connector(authorisation: Authorisation, connector: NetworkConnector, *, is_local: bool) -> bool:
+    """Return whether a broker certainly allows everything to its own connector, or to that of another broker."""
+    # The far end of a duplex connector logs in to its own broker with `userName` too.
+    users = {connector.user} if is_local or connector.duplex else set()
+    if not is_local:
+        users.add(connector.remote_user)
+    return all((is_local or not unknown_names(user)) and _allows_user(authorisation, connector, user) for user in users)
 
 
 def _is_open(config: ActiveMqConfig, broker: XmlElement) -> bool:
@@ -110,50 +151,8 @@ def _user_file(config: ActiveMqConfig, domain: str, at: At) -> str | None:
     return posixpath.join(posixpath.dirname(path), name) if name else name
 
 
-def read_credentials(config: ActiveMqConfig, connector: XmlElement, user_key: str, password_key: str) -> Credentials:
-    """Return the login in two attributes of a network connector."""
-    if any(child.name in (user_key, password_key, "property") for child in connector.children):
-        return UNKNOWN_CREDENTIALS
-    user, password = (shown_secret(config.broker, connector.attribute(key)) for key in (user_key, password_key))
-    return Credentials(user, password if config.is_final else None)
-
-
-def read_authorisation(broker: XmlElement) -> Authorisation | None:
-    """Return a broker's entries, and the users of its ``simpleAuthenticationPlugin``."""
-    plugins = [*broker.all("authorizationPlugin")]
-    if not plugins:
-        return None
-    authorisation = Authorisation(plugins[-1].at, {}, {(kind, action): [] for kind in KINDS for action in _ACTIONS})
-    logins = [element for element in broker.walk() if element.name.endswith("AuthenticationPlugin")]
-    if len(plugins) > 1 or any("groupClass" in element.attributes for element in plugins[0].walk()):
-        return authorisation
-    sections = plugins[0].all("authorizationEntries")
-    entries = [entry for section in sections for entry in section.all("authorizationEntry")]
-    for entry in entries:
-        for (kind, action), granted in authorisation.entries.items():
-            if kind in entry.attributes:
-                granted.append((pattern_of(attribute(entry, kind)), _groups(attribute(entry, action)), entry.at))
-    if len(logins) != 1:
-        return authorisation
-    for user in logins[0].all("authenticationUser"):
-        if name := attribute(user, "username"):
-            authorisation.groups[name] = _groups(attribute(user, "groups"))
-    if attribute(logins[0], "anonymousAccessAllowed") == "true":
-        authorisation.groups[""] = _groups(attribute(logins[0], "anonymousGroup", "anonymous"))
-    return authorisation
-
-
 def _groups(text: str) -> frozenset[str]:
     return frozenset(filter(None, map(str.strip, text.split(","))))
-
-
-def allows_connector(authorisation: Authorisation, connector: NetworkConnector, *, is_local: bool) -> bool:
-    """Return whether a broker certainly allows everything to its own connector, or to that of another broker."""
-    # The far end of a duplex connector logs in to its own broker with `userName` too.
-    users = {connector.user} if is_local or connector.duplex else set()
-    if not is_local:
-        users.add(connector.remote_user)
-    return all((is_local or not unknown_names(user)) and _allows_user(authorisation, connector, user) for user in users)
 
 
 def _allows_user(authorisation: Authorisation, connector: NetworkConnector, user: str) -> bool:

@@ -1,6 +1,6 @@
-"""Describes the stores of linked ActiveMQ brokers.
+"""Describes the stores of linked ActiveMQ brokers, for the analysis of failures.
 
-Finds the ActiveMQ brokers that share a store. The one that holds its lock is the master, and the others wait.
+Several brokers may share a store. The one that holds its lock is the master, and the others wait.
 """
 
 from __future__ import annotations

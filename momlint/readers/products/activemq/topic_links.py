@@ -1,6 +1,4 @@
-"""Turns a network connector into links for topics.
-
-Decides whether a broker's topic audit drops the second copy of a message.
+"""Turns a network connector into links for topics, and decides whether an audit drops a second copy of a message.
 
 A subscription has an audit if a ``policyEntry`` applies to its topic, unless the entry sets ``enableAudit="false"``.
 This includes the subscriptions of network connectors. Confirmed on ActiveMQ 5.17.2.

@@ -1,6 +1,7 @@
-"""Identifies the multicast group in a discovery URI.
+"""Parses ActiveMQ's URIs, and keeps their locations.
 
-Splits ActiveMQ's composite URIs, such as ``static:(tcp://a:61616,tcp://b:61616)``, and keeps their locations.
+`split_uri` splits a composite URI, such as ``static:(tcp://a:61616,tcp://b:61616)``. `group_of` identifies the
+multicast group in a discovery URI.
 """
 
 from __future__ import annotations
@@ -26,32 +27,6 @@ _PROTOCOLS: Final[dict[str, Protocol]] = {
     "mqtt": "mqtt",
     **dict.fromkeys(("tcp", "nio", "ssl", "stomp", "default"), "other"),
 }
-
-
-def group_of(uri: Token) -> Address | None:
-    """Return an address whose host identifies the group. Return None for another scheme or an unknown group."""
-    if scheme_of(uri.text.strip()) != "multicast" or unknown_names(uri.text):
-        return None
-    address = read_address(uri.text, uri.at)
-    name = re.search(r"[?&]group=([^&\s]*)", uri.text)
-    host = _DEFAULT_HOST if address.host == "default" else address.host
-    return address._replace(host=f"{host}:{address.port or _DEFAULT_PORT}/{name[1] if name else 'default'}")
-
-
-def scheme_of(text: str) -> str:
-    """Return the scheme of a URI in lower case, or an empty string."""
-    match = _SCHEME.match(text)
-    return match[0].rstrip(":/").lower() if match else ""
-
-
-def protocols_of(uri: str) -> frozenset[Protocol]:
-    """Return the protocols that a listener accepts, or none if it may accept any."""
-    transport = scheme_of(uri).partition("+")[0]
-    listed = re.search(r"[?&]auto\.protocols=([^&]*)", uri) if transport == "auto" else None
-    names = listed[1].split(",") if listed else [transport]
-    if not _PROTOCOLS.keys() >= {*names}:
-        return frozenset()
-    return frozenset(_PROTOCOLS[name] for name in names)
 
 
 def split_uri(uri: Token, *schemes: str) -> list[Token]:
@@ -82,6 +57,32 @@ def split_uri(uri: Token, *schemes: str) -> list[Token]:
             first = position + 1
         depth += (letter == "(") - (letter == ")")
     return parts
+
+
+def group_of(uri: Token) -> Address | None:
+    """Return an address whose host identifies the group. Return None for another scheme or an unknown group."""
+    if scheme_of(uri.text.strip()) != "multicast" or unknown_names(uri.text):
+        return None
+    address = read_address(uri.text, uri.at)
+    name = re.search(r"[?&]group=([^&\s]*)", uri.text)
+    host = _DEFAULT_HOST if address.host == "default" else address.host
+    return address._replace(host=f"{host}:{address.port or _DEFAULT_PORT}/{name[1] if name else 'default'}")
+
+
+def scheme_of(text: str) -> str:
+    """Return the scheme of a URI in lower case, or an empty string."""
+    match = _SCHEME.match(text)
+    return match[0].rstrip(":/").lower() if match else ""
+
+
+def protocols_of(uri: str) -> frozenset[Protocol]:
+    """Return the protocols that a listener accepts, or none if it may accept any."""
+    transport = scheme_of(uri).partition("+")[0]
+    listed = re.search(r"[?&]auto\.protocols=([^&]*)", uri) if transport == "auto" else None
+    names = listed[1].split(",") if listed else [transport]
+    if not _PROTOCOLS.keys() >= {*names}:
+        return frozenset()
+    return frozenset(_PROTOCOLS[name] for name in names)
 
 
 def _ends_uri(text: str, start: int, comma: int) -> bool:

@@ -1,17 +1,13 @@
 """Reports the duplicates that virtual topics and composite destinations cause in a network.
 
-Both kinds of virtual destination are a `Forward`. `momlint.readers.products.activemq.virtual_destinations` follows a message
-through them.
+Both kinds of virtual destination are a `Forward`. `check_forwards` works in two steps.
 
-Follows a message through virtual destinations and connectors, and finds the copies that meet again.
+First, `ExampleNames` chooses a few names that represent all those that a virtual destination matches. For example, if a
+connector forwards only ``orders.eu``, the pattern ``orders.*`` needs two examples: ``orders.eu`` and ``orders.x``.
 
-A topic sends a copy over every bridge, and a queue moves its message over at most one. A copy that a virtual
-destination makes keeps the list of brokers that the message has visited, so it cannot loop between brokers.
-
-Chooses a few example names that represent all the names that a virtual destination matches.
-
-For example, if a connector forwards only ``orders.eu``, the pattern ``orders.*`` needs two examples: ``orders.eu`` and
-``orders.x``. `virtual_copies` then traces a message with each name.
+Then `CopyTracer` follows a message with each name through virtual destinations and connectors, and finds the copies
+that meet again. A topic sends a copy over every bridge, and a queue moves its message over at most one. A copy that a
+virtual destination makes keeps the list of brokers that the message has visited, so it cannot loop between brokers.
 """
 
 from __future__ import annotations

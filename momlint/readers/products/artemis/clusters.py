@@ -1,11 +1,11 @@
-"""Links the members of Artemis clusters.
+"""Reads the cluster connections of Artemis, as elements or URIs, and links the members of each cluster.
 
 A cluster member learns of remote queues up to `max-hops` away. It sends each message to a specific queue, and brokers
 on the path only forward it. Each member therefore gets a direct link to every member that it knows, and the links of a
 cluster form one split-horizon group. Static connectors are seeds: members discover each other through them, unless
 ``allow-direct-connections-only`` is set.
 
-Reads cluster connections, as elements or URIs, and the address prefixes of clusters and mirrors.
+`read_prefixes` reads the address prefixes of a cluster connection. Mirrors have the same syntax.
 """
 
 from __future__ import annotations
@@ -44,6 +44,32 @@ _MODES: Final = ("OFF", "STRICT", "ON_DEMAND", "OFF_WITH_REDISTRIBUTION")
 #: Matches ``static://(tcp://a:61616,tcp://b:61616)?maxHops=1`` or ``multicast://group``. The groups are the member
 #: URIs, the discovery group and the parameters.
 _URI: Final = re.compile(r"(?s)(?:static|multicast):(?://)?(?:\((.*)\)|([^?()]+))(?:\?(.*))?")
+
+
+def read_cluster(config: ArtemisConfig, element: XmlElement) -> None:
+    """Record a cluster connection."""
+    config.check(element, "cluster-connection", "a cluster connection")
+    name, limit = element.attribute("name", "cluster"), element.value("max-hops")
+    cluster = ClusterConnection(name.text, (limit or name).at, hops=config.whole("max-hops", limit, 1))
+    cluster.announced = config.advertise(element.child("connector-ref"))
+    static = element.child("static-connectors")
+    only = None if static is None else static.attributes.get("allow-direct-connections-only")
+    cluster.direct = config.truth("allow-direct-connections-only", only, default=False, unknown=True)
+    cluster.seeds = [addresses for addresses in config.peers(element) if addresses]
+    config.broker.peers += [addresses[0] for addresses in cluster.seeds]
+    add_core_connections(config, element)
+    if address := element.value("address"):
+        # The broker puts each prefix in a `LIKE 'prefix%'` selector, so a final `%` changes nothing.
+        plain = address if unknown_names(address.text) else Token(re.sub(r"%(?=,|$)", "", address.text), address.at)
+        cluster.carries, cluster.carries_at = read_prefixes(config, plain, "cluster address"), address.at
+    if mode := element.value("message-load-balancing"):
+        cluster.balancing = mode.text.upper()
+        if cluster.balancing not in _MODES and not unknown_names(mode.text):
+            config.invalid("message-load-balancing", mode, "OFF, STRICT, ON_DEMAND or OFF_WITH_REDISTRIBUTION")
+    if len(config.server.clusters) < _MAX_CLUSTERS:
+        config.server.clusters.append(cluster)
+    else:
+        config.incomplete(cluster.at, phrase("cluster-limit", limit=_MAX_CLUSTERS))
 
 
 def link_clusters(brokers: ArtemisBrokers, discovery: Discovery) -> Carried:
@@ -278,32 +304,6 @@ def expand_uris(config: ArtemisConfig, core: XmlElement) -> None:
         for parameter in (peers, *re.split("[;&]", match[3] or "")):
             key, _, value = parameter.partition("=")
             properties.set(Token(f'clusterConfigurations."{name}".{key}', uri.at), Token(unquote(value), uri.at))
-
-
-def read_cluster(config: ArtemisConfig, element: XmlElement) -> None:
-    """Record a cluster connection."""
-    config.check(element, "cluster-connection", "a cluster connection")
-    name, limit = element.attribute("name", "cluster"), element.value("max-hops")
-    cluster = ClusterConnection(name.text, (limit or name).at, hops=config.whole("max-hops", limit, 1))
-    cluster.announced = config.advertise(element.child("connector-ref"))
-    static = element.child("static-connectors")
-    only = None if static is None else static.attributes.get("allow-direct-connections-only")
-    cluster.direct = config.truth("allow-direct-connections-only", only, default=False, unknown=True)
-    cluster.seeds = [addresses for addresses in config.peers(element) if addresses]
-    config.broker.peers += [addresses[0] for addresses in cluster.seeds]
-    add_core_connections(config, element)
-    if address := element.value("address"):
-        # The broker puts each prefix in a `LIKE 'prefix%'` selector, so a final `%` changes nothing.
-        plain = address if unknown_names(address.text) else Token(re.sub(r"%(?=,|$)", "", address.text), address.at)
-        cluster.carries, cluster.carries_at = read_prefixes(config, plain, "cluster address"), address.at
-    if mode := element.value("message-load-balancing"):
-        cluster.balancing = mode.text.upper()
-        if cluster.balancing not in _MODES and not unknown_names(mode.text):
-            config.invalid("message-load-balancing", mode, "OFF, STRICT, ON_DEMAND or OFF_WITH_REDISTRIBUTION")
-    if len(config.server.clusters) < _MAX_CLUSTERS:
-        config.server.clusters.append(cluster)
-    else:
-        config.incomplete(cluster.at, phrase("cluster-limit", limit=_MAX_CLUSTERS))
 
 
 def read_prefixes(config: ArtemisConfig, given: Token, what: str) -> AddressSet:

@@ -1,6 +1,7 @@
 """Holds the declarations that Artemis links refer to, and converts the values that every kind of link has.
 
-Recognises the plugins and transformers that ship with Artemis and cannot change where a message goes.
+These values include plugins and transformers. `is_observer` and `only_adds_headers` recognise those that ship with
+Artemis and cannot change where a message goes.
 """
 
 from __future__ import annotations
@@ -43,12 +44,6 @@ _OBSERVERS: Final = frozenset(
 )
 #: The broker's own message properties, which include hop counts, routing types and duplicate ids.
 _RESERVED: Final = re.compile(r"(?i)_*(?:AMQ|HQ)|x-opt-|JMS_AMQP")
-
-
-def undeclared_note(queue: Token) -> tuple[At, str, str]:
-    """Return the location, message and help of the MOM816 for a queue whose address is unknown."""
-    message = phrase("queue-address-assumed", queue=queue.text[:80])
-    return queue.at, message, "declare the queue in `addresses`"
 
 
 class ArtemisConfig(XmlConfig):
@@ -332,6 +327,12 @@ class ArtemisConfig(XmlConfig):
         for name, at in (*attributes, *((child.name, child.at) for child in element.children)):
             if support_of("artemis").find(section, name) is None:
                 self.unknown_setting(name, at, what)
+
+
+def undeclared_note(queue: Token) -> tuple[At, str, str]:
+    """Return the location, message and help of the MOM816 for a queue whose address is unknown."""
+    message = phrase("queue-address-assumed", queue=queue.text[:80])
+    return queue.at, message, "declare the queue in `addresses`"
 
 
 def is_observer(plugin: XmlElement) -> bool:

@@ -1,10 +1,8 @@
-"""Generates the outline of the ``broker.xml`` that ``artemis create`` writes.
+"""Models ``artemis create``: parses its arguments, and generates an outline of the ``broker.xml`` that it writes.
 
 The outline has the elements that affect routing or the store, and a few that scripts use as anchors. Their order,
 spelling and line breaks match the real file, so that line-based edits apply. It has no comments, credentials or tuning
 settings.
-
-Parses the arguments of ``artemis create``.
 """
 
 from __future__ import annotations
@@ -43,11 +41,49 @@ _SWITCH: Final = re.compile(
 _ALIASES: Final = {"staticCluster": "static-cluster", "slave": "backup"}
 
 
-class OutlineLine(NamedTuple):
-    """A line without its line break, and the option that determines it, if any."""
+class CreateOptions:
+    """The words after ``create``, in which an unknown value is ``${NAME}``. Option names have no leading dashes."""
 
-    text: str
-    option: str = ""
+    def __init__(self, words: Sequence[str]) -> None:
+        #: The last value of each option, and the index of its word. The value of a switch is empty.
+        self.values: dict[str, str] = {}
+        self.positions: dict[str, int] = {}
+        #: The indices of the words that are neither options nor their values.
+        self.operands: list[int] = []
+        waiting = ""
+        for index, word in enumerate(words):
+            if word.startswith("--"):
+                name, equals, value = word[2:].partition("=")
+                name = _ALIASES.get(name, name)
+                self.values[name], self.positions[name] = value, index
+                waiting = "" if equals or _SWITCH.fullmatch(name) else name
+            elif waiting:
+                self.values[waiting], self.positions[waiting], waiting = word, index, ""
+            else:
+                self.operands.append(index)
+        #: Whether an option has an unknown name, or makes the broker read other settings.
+        self.is_unsupported = (
+            any(map(PLACEHOLDER.search, self.values))
+            or any(word.startswith("@") for word in (words[index] for index in self.operands))
+            or self.values.get("etc", "etc") != "etc"
+        )
+
+    @property
+    def cluster_option(self) -> str:
+        """Return the first option that adds a cluster connection, or an empty string."""
+        return next((name for name in self.values if CLUSTERED.fullmatch(f"--{name}")), "")
+
+    def items(self, name: str) -> list[str]:
+        """Return the items of a comma-separated value."""
+        return [part.strip() for part in self.values.get(name, "").split(",") if part.strip()]
+
+    def port(self, base: str) -> str:
+        """Return a port with ``--port-offset`` added, or a placeholder if either number is unknown."""
+        numbers = (base, self.values.get("port-offset", "0"))
+        if all(re.fullmatch(r"-?[0-9]{1,9}", number) for number in numbers):
+            return str(sum(map(int, numbers)))
+        placeholder = PLACEHOLDER.search(" ".join(numbers))
+        return placeholder[0] if placeholder else "${PORT}"
 
 
 def outline(options: CreateOptions, version: Version) -> list[OutlineLine]:
@@ -71,6 +107,13 @@ def outline(options: CreateOptions, version: Version) -> list[OutlineLine]:
     )
     root = 'configuration xmlns="urn:activemq" xmlns:xi="http://www.w3.org/2001/XInclude"'
     return [OutlineLine(OUTLINE), *_element(root, *core)]
+
+
+class OutlineLine(NamedTuple):
+    """A line without its line break, and the option that determines it, if any."""
+
+    text: str
+    option: str = ""
 
 
 def storage_settings(options: CreateOptions) -> Iterator[tuple[str, str, str]]:
@@ -183,48 +226,3 @@ def artemis_instance(words: Sequence[str]) -> str | None:
     """Return the folder of the Artemis instance that a command starts, if its path shows it."""
     match = re.fullmatch(r"(.*)/artemis(?: run|-service (?:re)?start)", " ".join(words[:2]))
     return posixpath.normpath(f"{match[1]}/..") if match else None
-
-
-class CreateOptions:
-    """The words after ``create``, in which an unknown value is ``${NAME}``. Option names have no leading dashes."""
-
-    def __init__(self, words: Sequence[str]) -> None:
-        #: The last value of each option, and the index of its word. The value of a switch is empty.
-        self.values: dict[str, str] = {}
-        self.positions: dict[str, int] = {}
-        #: The indices of the words that are neither options nor their values.
-        self.operands: list[int] = []
-        waiting = ""
-        for index, word in enumerate(words):
-            if word.startswith("--"):
-                name, equals, value = word[2:].partition("=")
-                name = _ALIASES.get(name, name)
-                self.values[name], self.positions[name] = value, index
-                waiting = "" if equals or _SWITCH.fullmatch(name) else name
-            elif waiting:
-                self.values[waiting], self.positions[waiting], waiting = word, index, ""
-            else:
-                self.operands.append(index)
-        #: Whether an option has an unknown name, or makes the broker read other settings.
-        self.is_unsupported = (
-            any(map(PLACEHOLDER.search, self.values))
-            or any(word.startswith("@") for word in (words[index] for index in self.operands))
-            or self.values.get("etc", "etc") != "etc"
-        )
-
-    @property
-    def cluster_option(self) -> str:
-        """Return the first option that adds a cluster connection, or an empty string."""
-        return next((name for name in self.values if CLUSTERED.fullmatch(f"--{name}")), "")
-
-    def items(self, name: str) -> list[str]:
-        """Return the items of a comma-separated value."""
-        return [part.strip() for part in self.values.get(name, "").split(",") if part.strip()]
-
-    def port(self, base: str) -> str:
-        """Return a port with ``--port-offset`` added, or a placeholder if either number is unknown."""
-        numbers = (base, self.values.get("port-offset", "0"))
-        if all(re.fullmatch(r"-?[0-9]{1,9}", number) for number in numbers):
-            return str(sum(map(int, numbers)))
-        placeholder = PLACEHOLDER.search(" ".join(numbers))
-        return placeholder[0] if placeholder else "${PORT}"

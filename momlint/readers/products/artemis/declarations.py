@@ -1,6 +1,6 @@
-"""Reads the parts of ``broker.xml`` that links refer to: wildcards, transports, discovery groups and addresses.
+"""Reads the broker-wide parts of ``broker.xml``: wildcards, transports, discovery groups, addresses and the HA policy.
 
-Reads the ``ha-policy`` of an Artemis broker, from XML or from broker properties, in the old and new spellings.
+The ``ha-policy`` may come from XML or from broker properties, in the old or the new spelling.
 """
 
 from __future__ import annotations

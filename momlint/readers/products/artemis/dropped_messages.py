@@ -1,12 +1,11 @@
-"""Reports the dead-letter and expiry addresses that have no queue (MOM811). Artemis drops what it sends there.
+"""Reports the Artemis addresses that drop messages because no queue accepts them (MOM811).
 
-The stock ``broker.xml`` names ``DLQ`` and ``ExpiryQueue`` for all addresses. Such a line shows no intent, so it counts
-only beside a limit that the author wrote.
+A dead-letter or expiry address may have no queue at all. The stock ``broker.xml`` names ``DLQ`` and ``ExpiryQueue`` for
+all addresses. Such a line shows no intent, so it counts only beside a limit that the author wrote.
 
-Reports the bridges and diverts whose messages have a routing type that their target address lacks (MOM811).
-
-A queue accepts only messages of its own routing type, or without one. A bridge keeps the type by default (``PASS``),
-and a divert removes it (``STRIP``). This follows the source of Artemis, and was not tested against a running broker.
+A bridge or a divert may send messages with a routing type that its target address lacks. A queue accepts only messages
+of its own routing type, or without one. A bridge keeps the type by default (``PASS``), and a divert removes it
+(``STRIP``). This follows the source of Artemis, and was not tested against a running broker.
 """
 
 from __future__ import annotations
@@ -21,22 +20,6 @@ from momlint.readers.products.artemis.config import ArtemisConfig
 from momlint.readers.products.artemis.model import ANYCAST, MULTICAST, ArtemisServer, TypedForward, is_match
 from momlint.readers.products.xml_syntax import XmlElement
 from momlint.source.template_variables import unknown_names
-
-
-class _Fallback(NamedTuple):
-    """The settings that name an address, that send messages there, and that create its queue."""
-
-    address: str
-    limit: str
-    switch: str
-    stock: str
-
-
-_FALLBACKS: Final = (
-    _Fallback("dead-letter-address", "max-delivery-attempts", "auto-create-dead-letter-resources", "DLQ"),
-    _Fallback("expiry-address", "expiry-delay", "auto-create-expiry-resources", "ExpiryQueue"),
-)
-SETTINGS: Final = tuple(name for fallback in _FALLBACKS for name in (fallback.address, fallback.limit, fallback.switch))
 
 
 def report_missing_queues(brokers: ArtemisBrokers) -> None:
@@ -58,6 +41,38 @@ def report_missing_queues(brokers: ArtemisBrokers) -> None:
                         label="has no queue",
                         about={"broker": name.text},
                     )
+
+
+def report_routing_types(brokers: ArtemisBrokers) -> None:
+    """Report each forward to an address that is declared with only the other routing type."""
+    for broker, server in brokers:
+        remotes = {route.id: brokers.remote(broker, route) for route in broker.routes if route.id in server.bridges}
+        for bridge, address, routing_type, at in server.routing_types:
+            receiver = remotes.get(bridge, "") if bridge else broker.id
+            other = MULTICAST if routing_type == ANYCAST else ANYCAST
+            declared_types = {*brokers.server(receiver).addresses.get(address, ())}
+            if declared_types == {other} and brokers.by_id[receiver].is_fully_read:
+                name = brokers.name(receiver)
+                message = phrase("routing-type-mismatch", sent=routing_type, address=address, broker=name, other=other)
+                help_ = f"set `routing-type` to {other.upper()}"
+                related = tuple(broker.related(route.at, "the bridge") for route in broker.routes if route.id == bridge)
+                broker.report("MOM811", at, message, help_, label=f"sends {routing_type} messages", related=related)
+
+
+class _Fallback(NamedTuple):
+    """The settings that name an address, that send messages there, and that create its queue."""
+
+    address: str
+    limit: str
+    switch: str
+    stock: str
+
+
+_FALLBACKS: Final = (
+    _Fallback("dead-letter-address", "max-delivery-attempts", "auto-create-dead-letter-resources", "DLQ"),
+    _Fallback("expiry-address", "expiry-delay", "auto-create-expiry-resources", "ExpiryQueue"),
+)
+SETTINGS: Final = tuple(name for fallback in _FALLBACKS for name in (fallback.address, fallback.limit, fallback.switch))
 
 
 def _intended(server: ArtemisServer, fallback: _Fallback) -> Iterator[Token]:
@@ -94,19 +109,3 @@ def targets(element: XmlElement) -> list[str]:
     """Return the forwarding addresses of a bridge or divert."""
     forwarding = element.value("forwarding-address")
     return [name.strip() for name in forwarding.text.split(",")] if forwarding else []
-
-
-def report_routing_types(brokers: ArtemisBrokers) -> None:
-    """Report each forward to an address that is declared with only the other routing type."""
-    for broker, server in brokers:
-        remotes = {route.id: brokers.remote(broker, route) for route in broker.routes if route.id in server.bridges}
-        for bridge, address, routing_type, at in server.routing_types:
-            receiver = remotes.get(bridge, "") if bridge else broker.id
-            other = MULTICAST if routing_type == ANYCAST else ANYCAST
-            declared_types = {*brokers.server(receiver).addresses.get(address, ())}
-            if declared_types == {other} and brokers.by_id[receiver].is_fully_read:
-                name = brokers.name(receiver)
-                message = phrase("routing-type-mismatch", sent=routing_type, address=address, broker=name, other=other)
-                help_ = f"set `routing-type` to {other.upper()}"
-                related = tuple(broker.related(route.at, "the bridge") for route in broker.routes if route.id == bridge)
-                broker.report("MOM811", at, message, help_, label=f"sends {routing_type} messages", related=related)

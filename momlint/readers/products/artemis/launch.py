@@ -3,9 +3,8 @@
 The ``broker.xml`` is a mounted file, the variable ``BROKER_XML``, or the file that the image creates on its first
 start. Files of broker properties, and then ``-Dbrokerconfig.`` system properties, are applied on top of it.
 
-Describes the instance that an image creates from its environment on its first start.
-
-Finds the instance folder that a container runs, and reports changes to it that are not read.
+`instance_configs` finds the instance folder that the container runs, and `report_replacements` reports the changes to
+it that are not read. `created_config` describes the instance that an image creates from its environment.
 """
 
 from __future__ import annotations

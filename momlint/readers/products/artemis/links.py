@@ -1,13 +1,11 @@
 """Completes the links that depend on several Artemis brokers. `link` runs once, after every broker has been read.
 
-The order of its phases matters, because each works on the routes that the earlier ones leave.
+The order of its phases matters, because each works on the routes that the earlier ones leave. One phase,
+`route_queues`, finds the brokers that the messages of a topology file's queues can reach.
 
-Withholds the proof of delivery over two core address federations in a row.
-
-The XML parser of Artemis 2.57.0 takes a policy's hop limit from ``max-consumers``, and not from ``max-hops``. The limit
-therefore stays at one hop. Another release may apply it, so the links keep the written limit for loops.
-
-Finds the brokers that the messages of a topology file's queues can reach over Artemis links.
+Delivery over two core address federations in a row is not proved. The XML parser of Artemis 2.57.0 takes a policy's hop
+limit from ``max-consumers``, and not from ``max-hops``. The limit therefore stays at one hop. Another release may apply
+it, so the links keep the written limit for loops.
 """
 
 from __future__ import annotations

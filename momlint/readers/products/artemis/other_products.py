@@ -1,13 +1,11 @@
-"""Models the senders, receivers and bridge policies that connect to a broker of another product.
+"""Models the AMQP 1.0 links between Artemis and other products, whichever side opens them.
 
-Such a link between two products is a *transfer*. Artemis opens one AMQP link for each matching queue or address, so a
-wildcard stands for the declared ones.
+Artemis opens them for its senders, receivers and bridge policies. Such a link between two products is a *transfer*.
+Artemis opens one AMQP link for each matching queue or address, so a wildcard stands for the declared ones.
 
-Works out what an AMQP 1.0 client of an Artemis address consumes, and where its messages go.
-
-A *request* asks where a client, or the end of a link from another product, attaches to a broker. Its *terminus* is the
-address and queue that it uses there. The rules follow `DefaultSenderController` and `ProtonServerReceiverContext`, for
-a client that sets no capabilities.
+Clients and other brokers open them too. A *request* asks where a client, or the end of a link from another product,
+attaches to a broker. Its *terminus* is the address and queue that it uses there. The rules follow
+`DefaultSenderController` and `ProtonServerReceiverContext`, for a client that sets no capabilities.
 """
 
 from __future__ import annotations
@@ -44,6 +42,43 @@ def transfers(brokers: Sequence[Broker], peers: Peers) -> Iterator[Transfer]:
     for broker in brokers:
         for policy in server_of(broker).amqp_policies:
             yield from (Transfer(broker.id, route) for route in _routes(broker, policy, peers))
+
+
+def find_termini(brokers: ArtemisBrokers, requests: Iterable[AttachmentRequest]) -> None:
+    """Record the requests' termini, and declare the addresses that they create. Refuse a request that has none."""
+    termini = brokers.termini
+    for request in requests:
+        if request.protocol != "amqp10":
+            continue
+        server = brokers.server(request.broker)
+        if request.is_required_queue and request.name not in server.declared_queues:
+            brokers.linker.attachments[request] = _undeclared(request, brokers)
+            continue
+        result = _terminus(_qualified(request, server), server)
+        if isinstance(result, str):
+            brokers.linker.attachments[request] = Unattached(_about(request, brokers, result))
+        else:
+            termini[request] = result
+    for request, terminus in termini.items():
+        server = brokers.server(request.broker)
+        if terminus.is_anycast and terminus.topic not in server.multicast | server.anycast:
+            brokers.servers[request.broker] = replace(server, anycast=server.anycast | {terminus.topic})
+
+
+def attach_termini(brokers: ArtemisBrokers, primaries: Mapping[str, str]) -> None:
+    """Answer the requests that have a terminus. Call this when the routes are complete.
+
+    `primaries` has the primary of each backup. A required queue of a backup is that of its primary.
+    """
+    moved = {
+        request: request._replace(broker=primaries[request.broker])
+        for request in brokers.linker.requests
+        if request.is_required_queue and request.broker in primaries
+    }
+    find_termini(brokers, moved.values())
+    _attach(brokers)
+    attachments = brokers.linker.attachments
+    attachments.update({request: attachments[at_primary] for request, at_primary in moved.items()})
 
 
 def _routes(broker: BrokerView, policy: AmqpPolicy, peers: Peers) -> list[Route]:
@@ -156,27 +191,6 @@ def _carried(brokers: ArtemisBrokers, end: str) -> Iterator[str]:
                 yield from (pattern, entry.add + pattern.removeprefix(entry.strip))
 
 
-def find_termini(brokers: ArtemisBrokers, requests: Iterable[AttachmentRequest]) -> None:
-    """Record the requests' termini, and declare the addresses that they create. Refuse a request that has none."""
-    termini = brokers.termini
-    for request in requests:
-        if request.protocol != "amqp10":
-            continue
-        server = brokers.server(request.broker)
-        if request.is_required_queue and request.name not in server.declared_queues:
-            brokers.linker.attachments[request] = _undeclared(request, brokers)
-            continue
-        result = _terminus(_qualified(request, server), server)
-        if isinstance(result, str):
-            brokers.linker.attachments[request] = Unattached(_about(request, brokers, result))
-        else:
-            termini[request] = result
-    for request, terminus in termini.items():
-        server = brokers.server(request.broker)
-        if terminus.is_anycast and terminus.topic not in server.multicast | server.anycast:
-            brokers.servers[request.broker] = replace(server, anycast=server.anycast | {terminus.topic})
-
-
 def _qualified(request: AttachmentRequest, server: ArtemisServer) -> AttachmentRequest:
     """Return a request that names a required queue as ``address::queue``."""
     if not request.is_required_queue:
@@ -258,22 +272,6 @@ def _address_fault(
     if any(is_match(topic, target) or target in sources for target in fed):
         return phrase("divert-feeds-bridge")
     return ""
-
-
-def attach_termini(brokers: ArtemisBrokers, primaries: Mapping[str, str]) -> None:
-    """Answer the requests that have a terminus. Call this when the routes are complete.
-
-    `primaries` has the primary of each backup. A required queue of a backup is that of its primary.
-    """
-    moved = {
-        request: request._replace(broker=primaries[request.broker])
-        for request in brokers.linker.requests
-        if request.is_required_queue and request.broker in primaries
-    }
-    find_termini(brokers, moved.values())
-    _attach(brokers)
-    attachments = brokers.linker.attachments
-    attachments.update({request: attachments[at_primary] for request, at_primary in moved.items()})
 
 
 def _attach(brokers: ArtemisBrokers) -> None:

@@ -1,9 +1,7 @@
-"""Converts overlapping Artemis address policies to ordered link filters.
+"""Works out which addresses the address policies and queue policies of Artemis apply to.
 
-An address belongs to the first policy that matches it, so each policy loses the addresses that earlier ones have
-`taken`.
-
-Reads queue policies, and works out which addresses they apply to.
+`route_filters` converts overlapping address policies to ordered link filters. An address belongs to the first policy
+that matches it, so each policy loses the addresses that earlier ones have `taken`.
 """
 
 from __future__ import annotations
@@ -45,6 +43,26 @@ def route_filters(filters: AddressFilters, taken: Sequence[AddressFilters]) -> t
     return *denied, *remaining
 
 
+def read_queue_policy(
+    config: ArtemisConfig, element: XmlElement, owner: str, remote: End, *, outward: bool
+) -> QueuePolicy:
+    """Read a queue policy of the connection `owner`. Without an `include`, it matches every queue."""
+    config.report_unmodelled(element)
+    matches: dict[str, list[tuple[str, str]]] = {"include": [], "exclude": []}
+    for child in element.all(*matches):
+        address, queue = _pattern_in(config, child, "address-match"), _pattern_in(config, child, "queue-match")
+        if address and queue:
+            matches[child.name].append((address.text, queue.text))
+    name = element.attribute("name", element.name)
+    unmodelled = "moves queued messages to their consumers"
+    route = Route(config.unique_id(f"{owner}.{name.text}"), name.at, outward, (), remote, unmodelled=unmodelled)
+    is_bridge = element.name.startswith("bridge-")
+    chains = config.truth("include-federated", element.attributes.get("include-federated"), default=is_bridge)
+    return QueuePolicy(
+        route, matches["include"] if element.child("include") else [("#", "#")], matches["exclude"], chains
+    )
+
+
 def _subtract(includes: Sequence[Token], taken: tuple[AddressFilters, ...]) -> Iterator[Filter]:
     """Yield first-match filters for the addresses in `includes` that no policy in `taken` matches."""
     if not taken:
@@ -69,26 +87,6 @@ def _intersection(pattern: Token, other: Token) -> Iterator[Token]:
     """Yield the intersection of two patterns, located at the first."""
     for words in shared(words_of(pattern.text), words_of(other.text)):
         yield Token(".".join(words), pattern.at)
-
-
-def read_queue_policy(
-    config: ArtemisConfig, element: XmlElement, owner: str, remote: End, *, outward: bool
-) -> QueuePolicy:
-    """Read a queue policy of the connection `owner`. Without an `include`, it matches every queue."""
-    config.report_unmodelled(element)
-    matches: dict[str, list[tuple[str, str]]] = {"include": [], "exclude": []}
-    for child in element.all(*matches):
-        address, queue = _pattern_in(config, child, "address-match"), _pattern_in(config, child, "queue-match")
-        if address and queue:
-            matches[child.name].append((address.text, queue.text))
-    name = element.attribute("name", element.name)
-    unmodelled = "moves queued messages to their consumers"
-    route = Route(config.unique_id(f"{owner}.{name.text}"), name.at, outward, (), remote, unmodelled=unmodelled)
-    is_bridge = element.name.startswith("bridge-")
-    chains = config.truth("include-federated", element.attributes.get("include-federated"), default=is_bridge)
-    return QueuePolicy(
-        route, matches["include"] if element.child("include") else [("#", "#")], matches["exclude"], chains
-    )
 
 
 def _pattern_in(config: ArtemisConfig, element: XmlElement, attribute: str) -> Token | None:

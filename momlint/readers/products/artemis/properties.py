@@ -1,10 +1,9 @@
 """Applies Artemis broker properties, in Java properties or JSON syntax, to the elements of ``broker.xml``.
 
-Maps the names of Artemis broker properties to the elements of ``broker.xml``.
-
-A target is a path of child elements, with ``@name`` for an attribute. A final ``*`` marks a collection whose next key
-segment is a member's name, and ``+`` marks a comma-separated list. ``.`` is the element itself. An empty target has no
-effect on routing. Other properties have the name of their element in camel case.
+The tables map the name of a property to its *target*. A target is a path of child elements, with ``@name`` for an
+attribute. A final ``*`` marks a collection whose next key segment is a member's name, and ``+`` marks a comma-separated
+list. ``.`` is the element itself. An empty target has no effect on routing. Other properties have the name of their
+element in camel case.
 """
 
 from __future__ import annotations

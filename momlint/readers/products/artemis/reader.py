@@ -1,7 +1,6 @@
 """Reads an ActiveMQ Artemis broker from ``broker.xml``, from broker properties, or from both.
 
-Removes the bridges, diverts and cluster connections that Artemis does not deploy because their name is taken.
-
+Artemis does not deploy a bridge, divert or cluster connection whose name is taken, so `remove_name_clashes` removes it.
 Queues and diverts share one namespace, and the broker deploys the queues first.
 """
 

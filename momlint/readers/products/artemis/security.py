@@ -1,6 +1,6 @@
-"""Reads who may log in to an Artemis broker, and what its links log in with.
+"""Reads the logins and permissions of an Artemis broker and its links, and reports the permissions that stop a link.
 
-Reports the permissions that can stop a link. Only the user that Apache's image creates has a known role.
+Only the user that Apache's image creates has a known role.
 """
 
 from __future__ import annotations
@@ -61,6 +61,68 @@ def read_logins(config: ArtemisConfig, core: XmlElement) -> None:
         config.broker.users = _users(config, core, login)
     elif enabled.text.lower() == "false":
         config.broker.users = UserList(enabled.at, admits_anonymous=True, admits_any_user=True, covers_all_ports=True)
+
+
+def read_permissions(config: ArtemisConfig, core: XmlElement) -> None:
+    """Record the security settings, and those that withdraw `send` or `consume` from a role that has it elsewhere."""
+    enabled = core.value("security-enabled")
+    if enabled is not None and enabled.text.lower() in config.false:
+        return
+    settings = {
+        child.attributes["match"]: child for child in core.all("security-setting") if "match" in child.attributes
+    }
+    has_other_source = config.has_properties or any(core.all("security-setting-plugin", "role-mapping"))
+    has_queue_match = any("::" in match.text or unknown_names(match.text) for match in settings)
+    stated = config.server.security_settings = {
+        Token(config.wildcards.standard(match.text), match.at): {action: _roles(setting, action) for action in _ACTIONS}
+        for match, setting in settings.items()
+    }
+    if config.is_loaded_as_written and not (has_other_source or has_queue_match):
+        config.server.permissions = {match.text: roles for match, roles in stated.items()}
+    general = next((setting for match, setting in settings.items() if match.text == config.wildcards.any_words), None)
+    if general is None:
+        return
+    for match, setting in settings.items():
+        if match.text.startswith("activemq."):
+            continue
+        for action in ("send", "consume"):
+            if _roles(general, action) - _roles(setting, action):
+                config.server.restricted.append((action, Token(config.wildcards.standard(match.text), match.at)))
+
+
+def report_refusals(brokers: ArtemisBrokers) -> None:
+    """Record the rights that each link needs, and report MOM816 where a setting may withdraw one.
+
+    A link that certainly lacks a right is removed. Call this before adding cluster links, whose user has every right.
+    """
+    for broker in brokers.by_id.values():
+        users = {connection.at: connection.logins[0].user for connection in broker.connections if connection.logins}
+        server = brokers.server(broker.id)
+        for route in (*(mirror for mirror, _ in server.mirrors), *(policy.route for policy in server.queue_policies)):
+            if login := _login(brokers, brokers.remote(broker, route), route, users):
+                everything = tuple(_need(action, "#", is_certain=False) for action in _ACTIONS)
+                broker.logins.append(login._replace(needs=everything))
+        refused = set()
+        for index, route in enumerate(broker.routes):
+            remote = brokers.remote(broker, route)
+            if remote == broker.id:
+                continue
+            if login := _login(brokers, remote, route, users):
+                broker.logins.append(login)
+                if login.missing:
+                    refused.add(route.id)
+                if login.missing or login.is_granted:
+                    continue
+            for action, match in brokers.server(remote).restricted:
+                if route.outward == (action == "send") and _may_carry(route, match.text):
+                    broker.routes[index] = route.may_block()
+                    brokers.by_id[remote].incomplete(
+                        match.at,
+                        phrase("security-setting", action=action, broker=brokers.name(broker.id)),
+                        "make sure that the link's user has one of these roles, and then suppress this note",
+                        effect=Effect.FILTER,
+                    )
+        broker.routes = [route for route in broker.routes if route.id not in refused]
 
 
 def bridge_login(config: ArtemisConfig, bridge: XmlElement) -> Credentials:
@@ -168,33 +230,6 @@ def _stored(password: str) -> Password | None:
     return PlainPassword(password) if is_clear(password) else None
 
 
-def read_permissions(config: ArtemisConfig, core: XmlElement) -> None:
-    """Record the security settings, and those that withdraw `send` or `consume` from a role that has it elsewhere."""
-    enabled = core.value("security-enabled")
-    if enabled is not None and enabled.text.lower() in config.false:
-        return
-    settings = {
-        child.attributes["match"]: child for child in core.all("security-setting") if "match" in child.attributes
-    }
-    has_other_source = config.has_properties or any(core.all("security-setting-plugin", "role-mapping"))
-    has_queue_match = any("::" in match.text or unknown_names(match.text) for match in settings)
-    stated = config.server.security_settings = {
-        Token(config.wildcards.standard(match.text), match.at): {action: _roles(setting, action) for action in _ACTIONS}
-        for match, setting in settings.items()
-    }
-    if config.is_loaded_as_written and not (has_other_source or has_queue_match):
-        config.server.permissions = {match.text: roles for match, roles in stated.items()}
-    general = next((setting for match, setting in settings.items() if match.text == config.wildcards.any_words), None)
-    if general is None:
-        return
-    for match, setting in settings.items():
-        if match.text.startswith("activemq."):
-            continue
-        for action in ("send", "consume"):
-            if _roles(general, action) - _roles(setting, action):
-                config.server.restricted.append((action, Token(config.wildcards.standard(match.text), match.at)))
-
-
 def _roles(setting: XmlElement, action: str) -> set[str]:
     permissions = ({key: value.text for key, value in child.attributes.items()} for child in setting.all("permission"))
     return {
@@ -203,41 +238,6 @@ def _roles(setting: XmlElement, action: str) -> set[str]:
         if permission.get("type") == action
         for role in permission.get("roles", "").split(",")
     }
-
-
-def report_refusals(brokers: ArtemisBrokers) -> None:
-    """Record the rights that each link needs, and report MOM816 where a setting may withdraw one.
-
-    A link that certainly lacks a right is removed. Call this before adding cluster links, whose user has every right.
-    """
-    for broker in brokers.by_id.values():
-        users = {connection.at: connection.logins[0].user for connection in broker.connections if connection.logins}
-        server = brokers.server(broker.id)
-        for route in (*(mirror for mirror, _ in server.mirrors), *(policy.route for policy in server.queue_policies)):
-            if login := _login(brokers, brokers.remote(broker, route), route, users):
-                everything = tuple(_need(action, "#", is_certain=False) for action in _ACTIONS)
-                broker.logins.append(login._replace(needs=everything))
-        refused = set()
-        for index, route in enumerate(broker.routes):
-            remote = brokers.remote(broker, route)
-            if remote == broker.id:
-                continue
-            if login := _login(brokers, remote, route, users):
-                broker.logins.append(login)
-                if login.missing:
-                    refused.add(route.id)
-                if login.missing or login.is_granted:
-                    continue
-            for action, match in brokers.server(remote).restricted:
-                if route.outward == (action == "send") and _may_carry(route, match.text):
-                    broker.routes[index] = route.may_block()
-                    brokers.by_id[remote].incomplete(
-                        match.at,
-                        phrase("security-setting", action=action, broker=brokers.name(broker.id)),
-                        "make sure that the link's user has one of these roles, and then suppress this note",
-                        effect=Effect.FILTER,
-                    )
-        broker.routes = [route for route in broker.routes if route.id not in refused]
 
 
 def _login(brokers: ArtemisBrokers, remote: str, route: Route, users: Mapping[At, str | None]) -> Login | None:

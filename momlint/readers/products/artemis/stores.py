@@ -1,9 +1,8 @@
-"""Describes the stores of linked Artemis brokers. Each member of a symmetric cluster has its own.
+"""Describes the stores of linked Artemis brokers, and assigns the backups to their primaries.
 
-Assigns Artemis backups to their primaries.
-
-A backup with a shared store waits for the lock of its own store. A replicating backup takes any primary of its cluster
-that has no backup, and that has its ``group-name`` if it sets one.
+Each member of a symmetric cluster has its own store. A backup with a shared store waits for the lock of its own store.
+A replicating backup takes any primary of its cluster that has no backup, and that has its ``group-name`` if it sets
+one.
 """
 
 from __future__ import annotations

@@ -1,9 +1,10 @@
-"""Reports what Artemis refuses when it parses ``broker.xml``. The broker validates the file against its schema.
+"""Reports what Artemis refuses in ``broker.xml``, and the broker-wide settings that can affect routing unmodelled.
+
+The broker validates the file against its schema, and `schema_problems` does the same with a catalogue.
+`remove_misplaced` reports the elements that stand in the wrong place.
 
 The catalogue names an element by its path, such as ``core.bridges.bridge``. Below an element, ``@NAME`` is an
 attribute, ``#repeats`` exists if the element may be repeated, and the choices of ``#order`` give its children's order.
-
-Reports misplaced elements, and the broker-wide settings that can affect routing and are not modelled.
 """
 
 from __future__ import annotations
@@ -48,6 +49,28 @@ def schema_problems(config: ArtemisConfig, core: XmlElement) -> list[Problem]:
     problems = [*islice(schema.structure(core, "core"), MAX_FAULTS)]
     faults = setting_problems(catalogue_of("artemis"), schema.settings, config.context.version)
     return [*(problem for _, problem in faults), *problems]
+
+
+def check_settings(config: ArtemisConfig, core: XmlElement) -> None:
+    """Report MOM816 for each unmodelled setting that is in effect, and MOM814 for an unknown section."""
+    support, broker = support_of("artemis"), config.broker
+    for element in core.children:
+        if (
+            _in_effect(element)
+            and not support.check(broker, "core", element.name, element.at)
+            and _is_section(config, element)
+        ):
+            config.unknown_setting(element.name, element.at, "`core`")
+    for section in core.all("wildcard-addresses"):
+        for element in filter(_in_effect, section.children):
+            support.check(broker, "wildcard-addresses", element.name, element.at)
+    bridged = {name.text.text for name in core.all("queue-name") if name.text}
+    for queue in core.all("queue"):
+        enabled = queue.attributes.get("enabled")
+        if enabled is not None and enabled.text.lower() not in config.true:
+            support.check(broker, "queue", "enabled", enabled.at)
+        if queue.attribute("max-consumers").text == "0" and queue.attribute("name").text in bridged:
+            support.check(broker, "queue", "max-consumers", queue.attribute("max-consumers").at)
 
 
 def add_problems(config: ArtemisConfig, problems: Sequence[Problem]) -> None:
@@ -176,28 +199,6 @@ def remove_misplaced(config: ArtemisConfig, core: XmlElement) -> None:
             message = phrase("element-not-allowed", name=name, link=link.name)
             config.broker.report("MOM813", at, message, "move or remove this element", label="not allowed here")
         link.children = [child for child in link.children if child.name not in misplaced]
-
-
-def check_settings(config: ArtemisConfig, core: XmlElement) -> None:
-    """Report MOM816 for each unmodelled setting that is in effect, and MOM814 for an unknown section."""
-    support, broker = support_of("artemis"), config.broker
-    for element in core.children:
-        if (
-            _in_effect(element)
-            and not support.check(broker, "core", element.name, element.at)
-            and _is_section(config, element)
-        ):
-            config.unknown_setting(element.name, element.at, "`core`")
-    for section in core.all("wildcard-addresses"):
-        for element in filter(_in_effect, section.children):
-            support.check(broker, "wildcard-addresses", element.name, element.at)
-    bridged = {name.text.text for name in core.all("queue-name") if name.text}
-    for queue in core.all("queue"):
-        enabled = queue.attributes.get("enabled")
-        if enabled is not None and enabled.text.lower() not in config.true:
-            support.check(broker, "queue", "enabled", enabled.at)
-        if queue.attribute("max-consumers").text == "0" and queue.attribute("name").text in bridged:
-            support.check(broker, "queue", "max-consumers", queue.attribute("max-consumers").at)
 
 
 def _in_effect(element: XmlElement) -> bool:

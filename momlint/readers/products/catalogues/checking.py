@@ -1,16 +1,14 @@
-"""Checks the name and the value of each setting against a catalogue.
+"""Checks a product's settings: each name and value against a catalogue, and several settings against each other.
 
-`fault_of` judges one setting. `setting_problems` also words the findings. They never quote a value, because it may be
-a secret.
+`fault_of` judges one setting. `setting_problems` also words the findings. They never quote a value, because it may be a
+secret.
 
-Checks rules across settings. Each product lists its rules in a table::
+`broken_rules` checks the rules across settings. Each product lists its rules in a table::
 
 RULES = (
     at_most("replica.fetch.wait.max.ms", "replica.lag.time.max.ms"),
     SettingRule(("listeners", "advertised.listeners"), _unbound_listener, "add the listener to `{0}`", since=(3, 0)),
 )
-
-Looks up the children of a name, in a catalogue whose names are the paths of a tree.
 """
 
 from __future__ import annotations
@@ -35,6 +33,40 @@ MAX_FAULTS: Final = 20
 #: The most unknown names of one configuration that are compared with the catalogue's.
 _MAX_COMPARED: Final = 200
 _LONGEST_NAME: Final = 120
+
+
+def fault_of(catalogue: Catalogue, key: str, text: str | None, releases: Sequence[str]) -> SettingFault | None:
+    """Return the fault of a setting, unless one of the `releases` accepts it. If `text` is None, check only the key."""
+    history = catalogue.history(key)
+    if not history:
+        return SettingFault(FaultKind.UNKNOWN)
+    defining = [release for release in releases if release in history]
+    if not defining:
+        position = catalogue.releases.index(releases[-1])
+        later = [release for release in catalogue.releases[position:] if release in history]
+        if later:
+            return SettingFault(FaultKind.NOT_YET_ADDED, later[0])
+        return SettingFault(FaultKind.REMOVED, [*history][-1])
+    if text is None or any(history[release].accepts(text) for release in defining):
+        return None
+    return SettingFault(FaultKind.INVALID, defining[-1], history[defining[-1]])
+
+
+def broken_rules(
+    rules: Iterable[SettingRule], value_of: Callable[[str], _Value], version: Version
+) -> Iterator[tuple[list[_Value], str, str]]:
+    """Yield the values, the message and the advice of each broken rule.
+
+    A rule is skipped if one of its values is unknown, or if it depends on an unknown version.
+    """
+    for rule in rules:
+        if (rule.since or rule.before) and not version.numbers:
+            continue
+        if not version.at_least(*rule.since) or (rule.before and version.at_least(*rule.before)):
+            continue
+        values = [value_of(key) for key in rule.keys]
+        if all(value.text is not None for value in values) and (message := rule.fault(*values)):
+            yield values, message, rule.advice.format(*(value.name for value in values))
 
 
 class FaultKind(enum.Enum):
@@ -64,23 +96,6 @@ class WrittenSetting(NamedTuple):
     location: Location
     #: Turns another key into the form of `name`.
     spell: Callable[[str], str] = str
-
-
-def fault_of(catalogue: Catalogue, key: str, text: str | None, releases: Sequence[str]) -> SettingFault | None:
-    """Return the fault of a setting, unless one of the `releases` accepts it. If `text` is None, check only the key."""
-    history = catalogue.history(key)
-    if not history:
-        return SettingFault(FaultKind.UNKNOWN)
-    defining = [release for release in releases if release in history]
-    if not defining:
-        position = catalogue.releases.index(releases[-1])
-        later = [release for release in catalogue.releases[position:] if release in history]
-        if later:
-            return SettingFault(FaultKind.NOT_YET_ADDED, later[0])
-        return SettingFault(FaultKind.REMOVED, [*history][-1])
-    if text is None or any(history[release].accepts(text) for release in defining):
-        return None
-    return SettingFault(FaultKind.INVALID, defining[-1], history[defining[-1]])
 
 
 def expectation(types: Iterable[ValueType]) -> str:
@@ -278,23 +293,6 @@ class SettingRule(NamedTuple):
     advice: str
     since: tuple[int, ...] = ()
     before: tuple[int, ...] = ()
-
-
-def broken_rules(
-    rules: Iterable[SettingRule], value_of: Callable[[str], _Value], version: Version
-) -> Iterator[tuple[list[_Value], str, str]]:
-    """Yield the values, the message and the advice of each broken rule.
-
-    A rule is skipped if one of its values is unknown, or if it depends on an unknown version.
-    """
-    for rule in rules:
-        if (rule.since or rule.before) and not version.numbers:
-            continue
-        if not version.at_least(*rule.since) or (rule.before and version.at_least(*rule.before)):
-            continue
-        values = [value_of(key) for key in rule.keys]
-        if all(value.text is not None for value in values) and (message := rule.fault(*values)):
-            yield values, message, rule.advice.format(*(value.name for value in values))
 
 
 def at_most(key: str, limit_key: str, *, may_equal: bool = True, since: tuple[int, ...] = ()) -> SettingRule:

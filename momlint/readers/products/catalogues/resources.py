@@ -1,9 +1,9 @@
 """Checks the ``spec`` of a custom resource against the catalogue of its operator.
 
-The releases of such a catalogue are API versions, and its names are paths: ``Kafka.spec.kafka.listeners[].port``.
-An API version is *retired* if the kind has a later one. No newer operator can then add a field or a choice to it.
+The releases of such a catalogue are API versions, and its names are paths: ``Kafka.spec.kafka.listeners[].port``. An
+API version is *retired* if the kind has a later one. No newer operator can then add a field or a choice to it.
 
-Grades the findings about a custom resource that Kubernetes or its operator refuses (MOM813).
+`refusal_problems` grades the findings about a resource that Kubernetes or its operator refuses (MOM813).
 """
 
 from __future__ import annotations

@@ -35,7 +35,7 @@ _FAMILY = Family(
     accepts_mqtt=False,
     is_client=True,
     transfers=f"{__name__}.transfers:transfers",
-    review=f"{__name__}.open_topics:review",
+    review=f"{__name__}.unknown_topics:review",
 )
 REDPANDA_CONNECT = Product(
     kind="redpanda-connect",

@@ -1,9 +1,7 @@
 """Reads the inputs and outputs of a pipeline that connect to a broker.
 
 `Terminals.server` reads the addresses of a component. `inputs` and `outputs` then yield one `Terminal` for each topic,
-queue or address that it uses.
-
-States how an input or an output connects and logs in to each of its addresses.
+queue or address that it uses. `connection_of` states how the component connects and logs in to each address.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
 """Reads a pipeline as one route from each of its inputs to each of its outputs.
 
-Finds what the processors of a pipeline may do to the path of a message.
-
-Decides whether the messages of a pipeline's input or output survive an outage.
+The processors between them may drop a message or change its path. `terminal_durability` decides whether the messages of
+an input or an output survive an outage.
 """
 
 from __future__ import annotations

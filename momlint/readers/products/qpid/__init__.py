@@ -24,17 +24,17 @@ def _detect(data: bytes) -> bool:
 
 
 _ROUTING = RouterHooks(
-    f"{__name__}.grouping:links_of",
-    f"{__name__}.grouping:networks",
-    f"{__name__}.address_space:bridged_routers",
-    f"{__name__}.distribution:distribution_of",
+    f"{__name__}.links:links_of",
+    f"{__name__}.links:networks",
+    f"{__name__}.broker_links:bridged_routers",
+    f"{__name__}.addresses:distribution_of",
 )
 _FAMILY = Family(
     "qpid",
     FORWARDING["qpid"].syntax,
     FORWARDING["qpid"].guard,
     accepts_mqtt=False,
-    link=f"{__name__}.connections:link",
+    link=f"{__name__}.links:link",
     routing=_ROUTING,
 )
 QPID = Product(
@@ -48,7 +48,7 @@ QPID = Product(
     suffixes=(".conf", ".json", ".cfg"),
     detect=_detect,
     read=f"{__name__}.reader:read",
-    launch=f"{__name__}.launching:launch",
-    isolation=f"{__name__}.launching:isolation",
+    launch=f"{__name__}.launch:launch",
+    isolation=f"{__name__}.launch:isolation",
     packaging=f"{__name__}.packaging:PACKAGING",
 )

@@ -1,8 +1,7 @@
-"""States how a router distributes the messages of each address among its subscribers.
+"""Reads and checks the sections of a router that decide where the messages of an address go.
 
-Reads the sections that decide where the messages of an address go, and finds the section for an address.
-
-Checks the sections that apply to message addresses: auto links, link routes, waypoints and exchanges.
+These include auto links, link routes, waypoints and exchanges. `best_matches` finds the section for an address, and
+`distribution_of` states how the router distributes its messages among the subscribers.
 """
 
 from __future__ import annotations
@@ -43,23 +42,6 @@ Rule = TypeVar("Rule", AddressRule, LinkRoute)
 SEPARATORS: Final = "./"
 
 
-def distribution_of(broker: Broker) -> LocatedDistribution | None:
-    """Return the distribution of a router, or None if input that was not read may have further rules."""
-    router = router_of(broker)
-    if not broker.is_fully_read or broker.fragment:
-        return None
-    sections = in_matching_order(router.address_rules)
-    rules = [DistributionRule(rule.pattern, rule.distribution, _COPIES.get(rule.distribution)) for rule in sections]
-    rules.append(DistributionRule(EVERYTHING, router.default_distribution, _COPIES.get(router.default_distribution)))
-    places = [*(rule.at for rule in sections), router.default_distribution_at or broker.nodes[0].at]
-    return LocatedDistribution(
-        RouterDistribution(tuple(rules), SEPARATORS, tuple(diversion.prefix for diversion in router.diversions)),
-        locations=tuple((broker.file_of(at), at.span) for at in places),
-        states_default=router.default_distribution_at is not None,
-        advice=_ADVICE,
-    )
-
-
 def read_address_rules(
     router: QpidRouter, sections: Sequence[RouterSection], containers: Mapping[str, Address]
 ) -> None:
@@ -95,6 +77,23 @@ def read_address_rules(
                 router.exchanges.append(section.at)
             case "policy":
                 router.has_vhost_policy |= may_be_enabled(section.text("enableVhostPolicy"))
+
+
+def distribution_of(broker: Broker) -> LocatedDistribution | None:
+    """Return the distribution of a router, or None if input that was not read may have further rules."""
+    router = router_of(broker)
+    if not broker.is_fully_read or broker.fragment:
+        return None
+    sections = in_matching_order(router.address_rules)
+    rules = [DistributionRule(rule.pattern, rule.distribution, _COPIES.get(rule.distribution)) for rule in sections]
+    rules.append(DistributionRule(EVERYTHING, router.default_distribution, _COPIES.get(router.default_distribution)))
+    places = [*(rule.at for rule in sections), router.default_distribution_at or broker.nodes[0].at]
+    return LocatedDistribution(
+        RouterDistribution(tuple(rules), SEPARATORS, tuple(diversion.prefix for diversion in router.diversions)),
+        locations=tuple((broker.file_of(at), at.span) for at in places),
+        states_default=router.default_distribution_at is not None,
+        advice=_ADVICE,
+    )
 
 
 def normalised(address: str) -> str | None:

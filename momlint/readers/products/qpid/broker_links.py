@@ -1,12 +1,11 @@
 """Links the addresses of router networks to brokers: by auto links, by link routes, and for brokers that connect.
 
 Linking calls `transfers` first, which yields the links that routers open to brokers. `link` then answers each
-`AttachmentRequest` that ends at a router with the topic of its address. See `address_space` for phases.
+`AttachmentRequest` that ends at a router with the topic of its address.
 
-Models the addresses of a router network as one node of a bridged topology.
-
-Brokers exchange messages with a router network through its addresses, whichever router they connect to. `AddressSpace`
-therefore merges the routers, and `attach` finds where the link of a broker leads.
+A router network is one node of a bridged topology. Brokers exchange messages with a router network through its
+addresses, whichever router they connect to. `AddressSpace` therefore merges the routers, and `attach` finds where the
+link of a broker leads.
 
 A router can split an address into numbered phases, such as the parts before and after a waypoint. Each phase is a topic
 of the node.

@@ -1,8 +1,7 @@
-"""Links routers where a connector meets a listener with the same role.
+"""Links routers where a connector meets a listener with the same role, and checks the resulting networks.
 
-Checks linked routers for duplicate ids, and for routes that their configuration does not determine.
-
-Decides which routers are meant to form one network. Unlike bridged brokers, they must all reach each other.
+`networks` decides which routers are meant to form one network. Unlike bridged brokers, they must all reach each other.
+`check_network` finds duplicate ids, and routes that the configuration does not determine.
 """
 
 from __future__ import annotations
@@ -54,6 +53,39 @@ def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
         _merge_uplinks(routers[0], linker)
     check_network(routers, linker)
     return linker.build()
+
+
+def networks(routers: Sequence[Broker], peers: Mapping[PeerKey, Resolution]) -> Iterator[list[Broker]]:
+    """Split the routers of a deployment into networks.
+
+    All routers that take part in routing form one network. They stay apart if one router connects to another as it
+    would to a broker, which is how separate networks exchange messages, or if one network is a copy of another.
+    """
+    by_id = {router.id: router for router in routers}
+    # The pairs of linked routers, and the routers that connect to another router as if it were a broker.
+    links, clients = [], []
+    for broker in routers:
+        for connector in router_of(broker).connectors:
+            address = connector.address
+            kind, targets, *_ = peers.get((broker.id, address.host, address.port), EXTERNAL)
+            others = [by_id[id_] for id_ in targets if id_ in by_id and id_ != broker.id]
+            for target in others:
+                roles = {listener.role for listener in router_of(target).listeners if listener.port == address.port}
+                if not {connector.role, *roles}.isdisjoint(ROUTER_ROLES):
+                    links.append((broker.id, target.id))
+                elif kind == "found" and connector.role != "normal":
+                    clients.append(broker)
+    # Link the replicas of each mesh to the first of them.
+    first_in_mesh: dict[str, str] = {}
+    for router in routers:
+        if mesh := router_of(router).mesh:
+            links.append((router.id, first_in_mesh.setdefault(mesh.text, router.id)))
+    # Two parts whose routers have the same names are copies of one network.
+    members = [frozenset(by_id[id_].called or id_ for id_ in part) for part in connected(by_id, links)]
+    if not clients and not all(map(_is_own_mesh, routers)) and len(set(members)) == len(members):
+        links += pairwise(router.id for router in routers if links_of(router).takes_part)
+    for part in map(set, connected(by_id, links)):
+        yield [router for router in routers if router.id in part]
 
 
 def _is_local(connector: RouterConnector) -> bool:
@@ -259,39 +291,6 @@ def _check_external_paths(routers: Sequence[BrokerBuilder], backbones: Mapping[s
         message = phrase("unknown-router-connects", address=address.text)
         help_ = "correct the address, or add it to the `hosts` of its router in a topology file"
         broker.incomplete(address.at, message, help_)
-
-
-def networks(routers: Sequence[Broker], peers: Mapping[PeerKey, Resolution]) -> Iterator[list[Broker]]:
-    """Split the routers of a deployment into networks.
-
-    All routers that take part in routing form one network. They stay apart if one router connects to another as it
-    would to a broker, which is how separate networks exchange messages, or if one network is a copy of another.
-    """
-    by_id = {router.id: router for router in routers}
-    # The pairs of linked routers, and the routers that connect to another router as if it were a broker.
-    links, clients = [], []
-    for broker in routers:
-        for connector in router_of(broker).connectors:
-            address = connector.address
-            kind, targets, *_ = peers.get((broker.id, address.host, address.port), EXTERNAL)
-            others = [by_id[id_] for id_ in targets if id_ in by_id and id_ != broker.id]
-            for target in others:
-                roles = {listener.role for listener in router_of(target).listeners if listener.port == address.port}
-                if not {connector.role, *roles}.isdisjoint(ROUTER_ROLES):
-                    links.append((broker.id, target.id))
-                elif kind == "found" and connector.role != "normal":
-                    clients.append(broker)
-    # Link the replicas of each mesh to the first of them.
-    first_in_mesh: dict[str, str] = {}
-    for router in routers:
-        if mesh := router_of(router).mesh:
-            links.append((router.id, first_in_mesh.setdefault(mesh.text, router.id)))
-    # Two parts whose routers have the same names are copies of one network.
-    members = [frozenset(by_id[id_].called or id_ for id_ in part) for part in connected(by_id, links)]
-    if not clients and not all(map(_is_own_mesh, routers)) and len(set(members)) == len(members):
-        links += pairwise(router.id for router in routers if links_of(router).takes_part)
-    for part in map(set, connected(by_id, links)):
-        yield [router for router in routers if router.id in part]
 
 
 def _is_own_mesh(broker: Broker) -> bool:

@@ -43,12 +43,20 @@ PACKAGING = Packaging(
         links={"active-?mq": "network.?connector|camel|bridge|composite|virtual.?(?:topic|dest)"},
     ),
     terraform=Terraform(
-        adapters=(Adapter(_TERRAFORM_TYPES, f"{__name__}.terraform:read", f"{__name__}.terraform:computed"),),
+        adapters=(
+            Adapter(
+                _TERRAFORM_TYPES, f"{__name__}.amazon_mq:read_terraform", f"{__name__}.amazon_mq:computed_in_terraform"
+            ),
+        ),
         allow_lists=(__name__,),
     ),
     aws=Aws(
         adapters=(
-            Adapter(_CLOUDFORMATION_TYPES, f"{__name__}.cloudformation:read", f"{__name__}.cloudformation:computed"),
+            Adapter(
+                _CLOUDFORMATION_TYPES,
+                f"{__name__}.amazon_mq:read_cloudformation",
+                f"{__name__}.amazon_mq:computed_in_cloudformation",
+            ),
         ),
         allow_lists=(__name__,),
     ),

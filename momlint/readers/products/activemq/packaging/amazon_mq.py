@@ -1,8 +1,7 @@
-"""Reads the ``aws_mq_broker`` and ``aws_mq_configuration`` resources for ActiveMQ.
+"""Turns the ActiveMQ brokers and configurations of Amazon MQ into services.
 
-Reads the ``AWS::AmazonMQ`` resources for ActiveMQ.
-
-Turns the ActiveMQ brokers and configurations of Amazon MQ into services.
+Terraform declares them as ``aws_mq_broker`` and ``aws_mq_configuration``, and CloudFormation as ``AWS::AmazonMQ``
+resources. The reader of each language passes its brokers to `add_brokers`.
 """
 
 from __future__ import annotations
@@ -70,6 +69,32 @@ def read_terraform(module: ResourceSet) -> None:
     add_brokers(module.project, brokers, others, module.access)
 
 
+def read_cloudformation(template: ResourceSet) -> None:
+    """Add the brokers of a template, and the configurations that no broker uses."""
+    brokers = {host: broker for host, broker in _by_host(template, _BROKER).items() if broker.exists}
+    configs = {host: config for host, config in _by_host(template, _CONFIGURATION).items() if config.exists}
+    associations = _by_host(template, _ASSOCIATION).values()
+    chosen = {host: _cloudformation_configuration_id(broker) for host, broker in brokers.items()}
+    referenced = {*chosen.values(), *map(_cloudformation_configuration_id, associations)}
+    declared = {symbolic_host(resource.address) for resource in template.resources}
+    for association in associations:
+        if association.doubt:
+            template.project.problems.append(association.doubt)
+        elif association.exists:
+            host = str(association.attributes.text("Broker"))
+            # A declared broker may run another engine, or its condition may be false.
+            if host in brokers or host not in declared:
+                brokers.setdefault(host, association)
+                chosen[host] = _cloudformation_configuration_id(association)
+    data = {host: _cloudformation_data(config) for host, config in configs.items()}
+    running = []
+    for host, broker in brokers.items():
+        missing = placeholder(chosen[host].unknown or "a resource outside this template", broker.name)
+        running.append(AmazonMqBroker(broker.name, [host], data.get(chosen[host], missing) if chosen[host] else None))
+    unused = [AmazonMqBroker(config.name, [], data[host]) for host, config in configs.items() if host not in referenced]
+    add_brokers(template.project, running, unused, template.access)
+
+
 def computed_in_terraform(resource: Resource, attribute: str) -> Any:
     """Return the id of a resource, or the instances of a broker with any engine."""
     if resource.type.endswith("aws_mq_configuration"):
@@ -107,32 +132,6 @@ def _terraform_configuration_id(broker: Resource) -> Attribute:
 def _terraform_data(config: Resource) -> LocatedString:
     data = config.attributes["data"]
     return data if isinstance(data, LocatedString) else placeholder("an invalid value", config.attributes.at["data"])
-
-
-def read_cloudformation(template: ResourceSet) -> None:
-    """Add the brokers of a template, and the configurations that no broker uses."""
-    brokers = {host: broker for host, broker in _by_host(template, _BROKER).items() if broker.exists}
-    configs = {host: config for host, config in _by_host(template, _CONFIGURATION).items() if config.exists}
-    associations = _by_host(template, _ASSOCIATION).values()
-    chosen = {host: _cloudformation_configuration_id(broker) for host, broker in brokers.items()}
-    referenced = {*chosen.values(), *map(_cloudformation_configuration_id, associations)}
-    declared = {symbolic_host(resource.address) for resource in template.resources}
-    for association in associations:
-        if association.doubt:
-            template.project.problems.append(association.doubt)
-        elif association.exists:
-            host = str(association.attributes.text("Broker"))
-            # A declared broker may run another engine, or its condition may be false.
-            if host in brokers or host not in declared:
-                brokers.setdefault(host, association)
-                chosen[host] = _cloudformation_configuration_id(association)
-    data = {host: _cloudformation_data(config) for host, config in configs.items()}
-    running = []
-    for host, broker in brokers.items():
-        missing = placeholder(chosen[host].unknown or "a resource outside this template", broker.name)
-        running.append(AmazonMqBroker(broker.name, [host], data.get(chosen[host], missing) if chosen[host] else None))
-    unused = [AmazonMqBroker(config.name, [], data[host]) for host, config in configs.items() if host not in referenced]
-    add_brokers(template.project, running, unused, template.access)
 
 
 def computed_in_cloudformation(resource: Resource, attribute: str) -> str | list[str] | None:

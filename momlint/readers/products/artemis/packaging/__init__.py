@@ -33,7 +33,7 @@ GENERATOR = Generator(
     apply=f"{__name__}.creation:apply",
     created_folder=f"{__name__}.creation:created_folder",
     launches=f"{__name__}.instances:instances",
-    is_exact_edit=f"{__name__}.outline_edits:is_exact",
+    is_exact_edit=f"{__name__}.instances:is_exact_edit",
 )
 _IMAGE = "apache/activemq-artemis"
 _FOLDER = "/var/lib/artemis-instance/etc"

@@ -3,10 +3,9 @@
 `shell` holds the result of interpreting the script: its calls, and the files at the time of each call. Each instance
 becomes a service with a made-up container, so that it is read like any other broker.
 
-Decides whether a script's edit of a generated ``broker.xml``, such as a ``sed`` command, can be evaluated.
-
-momlint has only an outline of that file (see `momlint.readers.products.artemis.create_command`). An edit is *exact* if it has
-the same effect on routing in the outline as in the real file.
+A script may edit the generated ``broker.xml``, for example with ``sed``. momlint has only an outline of that file (see
+`momlint.readers.products.artemis.create_command`), so it evaluates only *exact* edits. These have the same effect on
+routing in the outline as in the real file.
 """
 
 from __future__ import annotations
@@ -56,6 +55,19 @@ def instances(project: Project, shell: Shell, names: set[str]) -> Iterator[Broke
         origin = created.get(folder) or next(iter(created.values()))._replace(folder=folder)
         if launch := _instance(project, shell, origin, starts[folder], names):
             yield launch
+
+
+def is_exact_edit(patterns: Sequence[re.Pattern[str]], text: Str, content: Str, *, is_range: bool) -> bool:
+    """Return whether an edit of the lines that `patterns` select can be evaluated. It inserts `text`."""
+    sought = " ".join(pattern.pattern for pattern in patterns)
+    if not patterns or _seeks_omitted_text(sought) or _has_unbalanced_comment(text.value):
+        return False
+    if not is_range and not _concerns_routing(sought, text.value):
+        return True
+    if (is_range or "<" in text.value) and not all(map(_matches_only_markup, patterns)):
+        return False
+    lines = content.value.splitlines()
+    return all(any(map(pattern.search, lines)) for pattern in patterns)
 
 
 def _instance(
@@ -108,19 +120,6 @@ def _has_new_links(content: Str, products: Products) -> bool:
     """Return whether a configuration has links and is not a copy of a file that is checked anyway."""
     original = copied_file(content)
     return _LINK.search(content.value) is not None and not (original and products.may_be_config(original))
-
-
-def is_exact_edit(patterns: Sequence[re.Pattern[str]], text: Str, content: Str, *, is_range: bool) -> bool:
-    """Return whether an edit of the lines that `patterns` select can be evaluated. It inserts `text`."""
-    sought = " ".join(pattern.pattern for pattern in patterns)
-    if not patterns or _seeks_omitted_text(sought) or _has_unbalanced_comment(text.value):
-        return False
-    if not is_range and not _concerns_routing(sought, text.value):
-        return True
-    if (is_range or "<" in text.value) and not all(map(_matches_only_markup, patterns)):
-        return False
-    lines = content.value.splitlines()
-    return all(any(map(pattern.search, lines)) for pattern in patterns)
 
 
 def _seeks_omitted_text(sought: str) -> bool:
