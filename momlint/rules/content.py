@@ -1,13 +1,8 @@
 """Checks the requirements of a topology whose links select messages by their content, instead of by their topic.
 
 The reader of the product has already reported the faults of single links. This analyser checks whole routes: for each
-entry of ``topics``, `content_routes` decides whether a message gets from each publisher to each subscriber, and to no
-broker in ``never``.
-
-Checks one route of a requirement, in a network whose links select messages by their content.
-
-If the requirement specifies a `message`, the check follows that message. Otherwise it searches for any message that
-passes all filters on a path.
+entry of ``topics``, `momlint.prove.content` decides whether a message gets from each publisher to each subscriber, and
+to no broker in ``never``.
 """
 
 from __future__ import annotations
@@ -16,7 +11,7 @@ from collections import Counter
 from collections.abc import Collection, Iterator
 from typing import NamedTuple
 
-from momlint.base.clock import limited, with_timer_paused
+from momlint.base.clock import limited
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase, reason_of
 from momlint.findings import Draft, Place, Problem, Proof, ProvedStatement, RelatedDraft, Summary
@@ -29,6 +24,16 @@ from momlint.model.topology.load import LoadedTopology
 from momlint.model.topology.resolved import Topic
 from momlint.model.topology.resolved_messages import RequiredMessage
 from momlint.prove.conclusions import Ledger
+from momlint.prove.content import (
+    Arrives,
+    NeedsMessage,
+    RouteFault,
+    Stopped,
+    TooLong,
+    Uncertain,
+    forbidden_route,
+    required_route,
+)
 from momlint.prove.interface import Outcome, Request, verdicts
 
 _SECONDS = 60.0
@@ -197,7 +202,7 @@ class Breach(NamedTuple):
 
 
 class RouteCheck:
-    """The route of `topic` from `source` to `goal`. `place` is where the requirement names it."""
+    """Words the result for the route of `topic` from `source` to `goal`. `place` is where the requirement names it."""
 
     def __init__(self, network: ContentNetwork, topic: Topic, source: str, goal: str, place: Place) -> None:
         self._network, self._topic, self._source, self._goal, self._place = network, topic, source, goal, place
@@ -205,52 +210,37 @@ class RouteCheck:
 
     def required(self) -> Breach | None:
         """Return why the route may not deliver, or None if it does."""
-        if self._topic.message is not None:
-            return self._message_required(self._topic.message)
-        paths = self._network.paths_between(self._source, self._goal)
-        path, example = self._network.delivery(paths, self._topic.name)
-        if not example.is_certain or (path is None and self._network.is_open):
-            return self._unknown(phrase("arrival-unknown", **self._route))
-        if path is None:
-            return self._nothing_arrives()
-        if breach := self._too_long(path):
-            return breach
-        limit = self._topic.max_hops
-        usable = [other for other in paths if _is_certain(other) and (limit is None or len(other) <= limit)]
-        if self._topic.is_filter or self._network.selection.passes_all(usable, self._topic.name):
-            return None
-        return self._not_stated(path, example)
+        return self._breach(required_route(self._network, self._topic, self._source, self._goal))
 
     def forbidden(self) -> Breach | None:
         """Return why the route may deliver, or None if it does not."""
-        if self._topic.message is not None:
-            return self._message_forbidden(self._topic.message)
-        paths, selection = self._network.repaired.paths_between(self._source, self._goal), self._network.selection
-        path, example = self._network.delivery(paths, self._topic.name)
-        if not example.is_certain:
-            return self._unknown(phrase("arrival-unknown", **self._route))
-        if path is None:
-            return None
-        is_label = not (self._topic.is_filter or selection.has_topics(path[0]))
-        if is_label and not selection.passes_all([*filter(_is_certain, paths)], self._topic.name):
-            return self._not_stated(path, example)
+        return self._breach(forbidden_route(self._network, self._topic, self._source, self._goal))
+
+    def _breach(self, fault: RouteFault | None) -> Breach | None:
+        message = self._topic.message
+        match fault:
+            case None:
+                return None
+            case Stopped(obstacles):
+                return self._nothing_arrives(obstacles) if message is None else self._message_lost(message, obstacles)
+            case TooLong(path):
+                return self._too_long(path)
+            case Arrives(path, example):
+                return self._message_arrives(path) if example is None else self._example_arrives(path, example)
+            case NeedsMessage(path, example):
+                return self._not_stated(path, example)
+            case Uncertain(path):
+                if message is None:
+                    return self._unknown(phrase("arrival-unknown", **self._route), path)
+                return self._unknown(phrase("stated-message-unknown", **self._route), path)
+
+    def _example_arrives(self, path: Path, example: Example) -> Breach:
         help_ = f"narrow a filter on the path, so that it stops a message such as {example.message}"
         message = phrase("message-arrives", **self._route)
         return Breach(Draft("MOM819", self._place, message, help_, related=self._steps(path), data=self._route))
 
-    def _message_required(self, message: RequiredMessage) -> Breach | None:
-        """Check that the requirement's `message` arrives. Return None if it certainly does, within the hop limit.
-
-        The route is undecided if the arrival is uncertain, or if a gap in the input may hide a path. If the message is
-        lost, the finding points at the first obstacle.
-        """
-        arrivals = self._network.arrivals(self._source, message.value, self._goal)
-        if arrivals and arrivals[0].is_certain:
-            return self._too_long(arrivals[0].path)
-        if arrivals or self._network.is_open:
-            return self._unknown(phrase("stated-message-unknown", **self._route), arrivals[0].path if arrivals else ())
-        # The search for the cause passes each link at most twice, and must not use the time of the check.
-        obstacles = with_timer_paused(lambda: self._network.obstacles_of(self._source, self._goal, message.value))
+    def _message_lost(self, message: RequiredMessage, obstacles: list[tuple[Link, Cause]]) -> Breach:
+        """Return MOM803 at the first obstacle to the requirement's `message`."""
         if not obstacles:
             text = phrase("stated-message-lost", **self._route, why=phrase("no-declared-path"))
             return Breach(Draft("MOM803", self._place, text, "add a link, or remove the requirement", data=self._route))
@@ -267,13 +257,7 @@ class RouteCheck:
             Draft("MOM803", place, text, help_, related=related, label=label, data=self._route, anchor=self._place)
         )
 
-    def _message_forbidden(self, message: RequiredMessage) -> Breach | None:
-        arrivals = self._network.repaired.arrivals(self._source, message.value, self._goal)
-        if not arrivals:
-            return None
-        path, is_certain = arrivals[0]
-        if not is_certain:
-            return self._unknown(phrase("stated-message-unknown", **self._route), path)
+    def _message_arrives(self, path: Path) -> Breach:
         *before, link = path
         if filter_ := passage_of(link).filter:
             at, help_ = filter_, "narrow this filter, or an earlier one on the path"
@@ -286,19 +270,14 @@ class RouteCheck:
             Draft("MOM819", place, text, help_, related=related, label=label, data=self._route, anchor=self._place)
         )
 
-    def _nothing_arrives(self) -> Breach:
-        obstacles = with_timer_paused(lambda: self._network.obstacles(self._source, self._goal, self._topic.name))
+    def _nothing_arrives(self, obstacles: list[tuple[Link, Cause]]) -> Breach:
         why = obstacles[0][1].reason if obstacles else phrase("no-declared-path")
         help_ = "correct the link that stops it" if obstacles else "add a link, or remove the requirement"
         message = phrase("no-message-arrives", **self._route, why=why)
         return Breach(Draft("MOM803", self._place, message, help_, related=self._causes(obstacles), data=self._route))
 
-    def _too_long(self, path: Path) -> Breach | None:
-        """Return MOM602 if a path exceeds ``max_hops``, or None."""
-        limit = self._topic.max_hops
-        if limit is None or len(path) <= limit:
-            return None
-        message = phrase("path-too-long", **self._route, hops=len(path), limit=limit)
+    def _too_long(self, path: Path) -> Breach:
+        message = phrase("path-too-long", **self._route, hops=len(path), limit=self._topic.max_hops)
         help_ = "add a direct link, or raise `max_hops`"
         return Breach(Draft("MOM602", self._place, message, help_, steps=self._steps(path), data=self._route))
 
@@ -319,7 +298,7 @@ class RouteCheck:
         named = (sample.message for sample in selection.samples(path[0]) if key in (sample.label, *sample.values))
         return next(named, "") or selection.message_with(path[0], key) or example.message
 
-    def _unknown(self, message: str, path: Path = ()) -> Breach:
+    def _unknown(self, message: str, path: Path) -> Breach:
         help_ = "`momlint why` shows the links that it depends on"
         draft = Draft("MOM816", self._place, message, help_, related=self._steps(path), data=self._route)
         return Breach(draft, "it is unknown whether a message can pass its links", is_gap=True)
@@ -334,7 +313,3 @@ class RouteCheck:
 
     def _setting(self, link: Link, at: At) -> Place:
         return self._topic.place.at_setting((link.owner.file_of(at), at.span))
-
-
-def _is_certain(path: Path) -> bool:
-    return all(passage_of(link).is_certain for link in path)
