@@ -17,7 +17,7 @@ import time
 from momlint.base.access import Access
 from momlint.checking.reading import open_bytes
 from momlint.rules.protocols.clients.certificate import violation
-from momlint.rules.protocols.clients.form import ClientQuery, PubsubModel
+from momlint.rules.protocols.clients.model import ClientQuery, PubsubModel
 from momlint.rules.protocols.clients.queries import decide, invariant_of
 from momlint.rules.protocols.clients.read import read
 from momlint.solvers.sessions import GaveUp, SolverLimits

@@ -94,8 +94,7 @@ def relate_to_requirements(result: FileResult, opened: Opened, options: Options,
         topology = loaded.topology
         if topology is None or part.is_only_delivery or not part.findings:
             continue
-        from momlint.checking.entry_routes import with_entry_routes, with_unchecked_entries
-        from momlint.checking.requirements import with_concerns
+        from momlint.checking.requirements import with_concerns, with_entry_routes, with_unchecked_entries
 
         selection = FindingFilter(options, result.suppressions)
         if topology.clusters:

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.base.table_limit import Dependent
 from momlint.checking.large_tables.check import check_classes
-from momlint.checking.large_tables.commands import sample_of
 from momlint.checking.large_tables.rows import require_plain_run, with_reason
+from momlint.checking.large_tables.samples import sample_of
 from momlint.checking.large_tables.slices import Catalogue, Unreadable
 from momlint.checking.pipeline import ALONE, analyse_and_adjust, open_input, run_pipeline
 

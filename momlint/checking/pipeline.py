@@ -264,9 +264,9 @@ def lead_to_conflict_markers(
     """Name an unfinished merge as the cause of the findings that it explains."""
     if not result.findings:
         return result
-    from momlint.checking.advice import conflicts
+    from momlint.checking.advice import merge_conflicts
 
-    return conflicts.lead_to_conflict_markers(result, opened, options, services)
+    return merge_conflicts.lead_to_conflict_markers(result, opened, options, services)
 
 
 def open_input(unit: Unit, options: Options, services: FleetServices) -> Opened:

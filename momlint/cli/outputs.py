@@ -17,7 +17,7 @@ from momlint.run.options import Arguments
 if TYPE_CHECKING:
     from momlint.checking import Options
     from momlint.findings import Report
-    from momlint.model.custom_rules.form import CustomRule
+    from momlint.model.custom_rules.records import CustomRule
     from momlint.report import RenderedReport
     from momlint.report.options import Notes
     from momlint.run.settings import Config, FailOnName, FormatName

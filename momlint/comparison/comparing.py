@@ -41,7 +41,7 @@ from momlint.checking.base_revision import (
     names_in,
     text_of,
 )
-from momlint.checking.large_tables.commands import (
+from momlint.checking.large_tables.samples import (
     MAX_STEMS,
     catalogue_of,
     change_between,

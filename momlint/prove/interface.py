@@ -16,7 +16,7 @@ from momlint.findings import Draft, Place, Proof, RelatedDraft, ReportSection, S
 
 if TYPE_CHECKING:
     from momlint.findings.shown_faults import ShownFaults
-    from momlint.model.custom_rules.form import CustomRule
+    from momlint.model.custom_rules.records import CustomRule
     from momlint.model.topology.load import LoadedTopology
 
 EngineChoice: TypeAlias = Literal["auto", "graph", "smt", "nusmv"]

@@ -30,7 +30,7 @@ from momlint.model.topology.written_nodes import label_place
 from momlint.source.nodes import MappingNode, Node, ScalarNode, SequenceNode
 
 if TYPE_CHECKING:
-    from momlint.model.custom_rules.form import CustomRule, RuleLabel
+    from momlint.model.custom_rules.records import CustomRule, RuleLabel
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.resolved import Topology
     from momlint.model.topology.selectors import Attributes

@@ -25,7 +25,7 @@ from momlint.model.facts.syntaxes import WRITTEN_SYNTAXES, KeySyntax, has_wildca
 from momlint.model.topology.resolved import Topology
 
 if TYPE_CHECKING:
-    from momlint.model.custom_rules.form import CustomRule
+    from momlint.model.custom_rules.records import CustomRule
     from momlint.model.topology.load import LoadedTopology
 
 

@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from momlint.checking.base_revision import ComparisonArguments, GateSettings, ReadingSettings
     from momlint.findings.baseline import Baseline
     from momlint.findings.catalogue import RuleName
-    from momlint.model.custom_rules.form import CustomRule
+    from momlint.model.custom_rules.records import CustomRule
     from momlint.run.settings import Config, EngineName
     from momlint.run.workers.choose import RunnerOptions
 

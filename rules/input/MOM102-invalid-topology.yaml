@@ -61,7 +61,7 @@ reported_by:
   - readers/inputs/topology_files/facts.py
   - rules/content.py
   - rules/protocols/clients/read.py
-  - rules/protocols/sites/form.py
+  - rules/protocols/sites/model.py
   - tools/simulation/scripts.py
 traits:
   leaves_setting_unread: true

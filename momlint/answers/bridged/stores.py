@@ -29,7 +29,7 @@ from momlint.model.topology.resolved import QueueSubscriber, Tolerate, Topic, To
 from momlint.model.topology.service_levels import default_tolerate, has_service_levels, union_of
 from momlint.model.topology.takeover import targets_of
 from momlint.plan.design import Design, design_of, is_left_out
-from momlint.plan.kafka.clusters import kafka_plan
+from momlint.plan.kafka.plan import kafka_plan
 from momlint.plan.nats.plan import NatsPlan
 from momlint.plan.rabbitmq.definitions import Plan
 from momlint.plan.rabbitmq.links import planned_links

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
     from momlint.cli.checking.hook import SettingsScope
     from momlint.findings import Finding, Report
-    from momlint.model.custom_rules.form import CustomRule
+    from momlint.model.custom_rules.records import CustomRule
     from momlint.run.cache.results import RunCache
     from momlint.run.settings import FailOnName, FormatName
 

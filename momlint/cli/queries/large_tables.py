@@ -1,6 +1,6 @@
 """Opens a sample of each topology file with large tables, for ``trace``, ``why`` and ``diff``.
 
-See `momlint.checking.large_tables.commands`. Its modules are slow to import, so only a large table loads them.
+See `momlint.checking.large_tables.samples`. Its modules are slow to import, so only a large table loads them.
 """
 
 from __future__ import annotations
@@ -57,7 +57,7 @@ class TopicSamples:
         return _whole(file, read, reason)
 
     def _sample_of(self, file: str) -> Slice:
-        from momlint.checking.large_tables.commands import catalogue_of, one_of_each_class, sample_of
+        from momlint.checking.large_tables.samples import catalogue_of, one_of_each_class, sample_of
 
         catalogue = catalogue_of(file, self._options)
         if self._topic is not None:
@@ -142,7 +142,7 @@ class PairedSamples:
             self._samples[old_path] = self._samples[new_path] = str(error)
 
     def _samples_of(self, old_file: str, new_file: str) -> tuple[Slice, Slice]:
-        from momlint.checking.large_tables.commands import by_class, catalogue_of, sample_of
+        from momlint.checking.large_tables.samples import by_class, catalogue_of, sample_of
 
         catalogues = []
         for version, file in ((self._old, old_file), (self._new, new_file)):

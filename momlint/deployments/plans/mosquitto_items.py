@@ -9,7 +9,7 @@ from momlint.base.phrasing import listed
 from momlint.deployments.plans.items import NOTHING, RESTART, Difference, Effect, Item, Kind, Outcome, StoreName
 from momlint.model.network.topics import MQTT_FILTERS
 from momlint.plan.mosquitto import sessions
-from momlint.plan.mosquitto.brokers import MosquittoPlan, PlannedBroker, amount_of
+from momlint.plan.mosquitto.plan import MosquittoPlan, PlannedBroker, amount_of
 from momlint.plan.mosquitto.sessions import OldSessions, session_of
 
 _SECOND_STEP: Final = Outcome(

@@ -33,7 +33,7 @@ def planned_stores(design: Design) -> PlannedStores:
 def _of_kafka(design: Design) -> PlannedStores:
     from momlint.deployments.plans import kafka_items
     from momlint.model.bridged.requirements import MirroredNames
-    from momlint.plan.kafka.clusters import kafka_plan
+    from momlint.plan.kafka.plan import kafka_plan
     from momlint.plan.kafka.records import History
     from momlint.plan.kafka.topics import planned_retentions
 
@@ -48,7 +48,7 @@ def _of_kafka(design: Design) -> PlannedStores:
 
 def _of_mosquitto(design: Design) -> PlannedStores:
     from momlint.deployments.plans.mosquitto_items import DATABASE, database_item
-    from momlint.plan.mosquitto.brokers import planned_brokers
+    from momlint.plan.mosquitto.plan import planned_brokers
     from momlint.plan.mosquitto.sessions import sessions_of
 
     brokers = planned_brokers(design, sessions_of(design))

@@ -16,7 +16,7 @@ from momlint.base.drives import is_within, relative_path
 from momlint.base.errors import UsageError
 from momlint.findings import Severity
 from momlint.findings.catalogue import Rule, rule_names
-from momlint.model.custom_rules.form import FAMILY, CustomRule, RuleLabel, RuleSelector
+from momlint.model.custom_rules.records import FAMILY, CustomRule, RuleLabel, RuleSelector
 from momlint.source import MappingNode, Node, ScalarNode, SequenceNode
 from momlint.source.reader import read_source
 

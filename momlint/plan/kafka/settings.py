@@ -20,7 +20,7 @@ from momlint.model.facts import product_settings as facts
 from momlint.model.facts.queue_limits import OFFSETS_RETENTION, Amount
 from momlint.model.facts.settings import ProductSetting
 from momlint.plan.design import ASSUME_LINK, Design, Refusal, broker_refusals, is_host_name
-from momlint.plan.kafka.clusters import kafka_plan
+from momlint.plan.kafka.plan import kafka_plan
 from momlint.plan.kafka.records import PlannedCluster, PlannedFlow, PlannedTopic, Value
 from momlint.plan.kafka.topics import prefixed
 from momlint.prove.exemptions import BrokerLosses

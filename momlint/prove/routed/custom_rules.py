@@ -22,7 +22,7 @@ from momlint.prove.routed.uplinks.walks import WalkSearch, brokers_of
 
 if TYPE_CHECKING:
     from momlint.findings import Place
-    from momlint.model.custom_rules.form import CustomRule
+    from momlint.model.custom_rules.records import CustomRule
     from momlint.prove.routed.budgets.longest import Choices
     from momlint.prove.routed.context import SearchContext
 

@@ -40,7 +40,7 @@ from momlint.model.bridged.requirements import Requirement, Subscriber
 from momlint.model.bridged.scenarios import MAX_FAILURES, Scenario, colours_of, named
 from momlint.model.bridged.subscriptions import Need, overlapping_filter
 from momlint.model.bridged.topic_sets import Constrained, TopicSets, whole
-from momlint.model.custom_rules.form import CustomRule, RuleSelector
+from momlint.model.custom_rules.records import CustomRule, RuleSelector
 from momlint.model.topology.forbidden import ForbiddenBrokers
 from momlint.model.topology.membership import declared_members
 from momlint.model.topology.resolution.failover import with_further_failures
@@ -162,8 +162,8 @@ def _with_stopped_stores(search: RuleSearch) -> Iterator[tuple[Scenario, Deliver
     if not (net.topology.clusters and search.requirements):
         return
     from momlint.model.bridged.stores import RequiredStores
+    from momlint.prove.bridged.stores.availability import StoreAvailability, situations_of
     from momlint.prove.bridged.stores.detours import StalledRouteSearch, Stoppers, failure_of, trials_of
-    from momlint.prove.bridged.stores.routes import StoreAvailability, situations_of
 
     judge = StoreAvailability(net.topology, outcomes.cross_check.engines, outcomes.queries)
     stoppers = Stoppers(net, judge, situations_of(net))
@@ -623,7 +623,7 @@ class RuleSearch:
             raise TooLarge
 
     def _survival(self, normal: DeliveryVerdict) -> Survival:
-        survival = Survival(self.outcomes, self.outcomes.pruner, normal, ())
+        survival = Survival(self.outcomes, self.outcomes.pruner, normal)
         survival.undecided = self.undecided
         return survival
 

@@ -145,7 +145,7 @@ def _of_rabbitmq(_: BridgedContext, design: Design) -> Iterator[Setting]:
 
 
 def _of_mosquitto(_: BridgedContext, design: Design) -> Iterator[Setting]:
-    from momlint.plan.mosquitto.brokers import session_settings
+    from momlint.plan.mosquitto.plan import session_settings
 
     if any(ends.requirement.topic.durable for ends in design.routes):
         yield from session_settings(design)
@@ -153,7 +153,7 @@ def _of_mosquitto(_: BridgedContext, design: Design) -> Iterator[Setting]:
 
 def _of_kafka_links(context: BridgedContext) -> Conclusions:
     from momlint.plan.design import Design
-    from momlint.plan.kafka.clusters import filter_settings
+    from momlint.plan.kafka.plan import filter_settings
 
     return Conclusions(filter_settings(Design(context.loaded, context.outcomes)))
 
@@ -165,7 +165,7 @@ def _of_rabbitmq_links(context: BridgedContext) -> Conclusions:
 
 
 def _of_mosquitto_links(context: BridgedContext) -> Conclusions:
-    from momlint.plan.mosquitto.brokers import filter_needs
+    from momlint.plan.mosquitto.plan import filter_needs
 
     return Conclusions(_of_links(context, filter_needs))
 

@@ -56,7 +56,7 @@ from momlint.rules.routed.uplinks import UplinkFindings
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
-    from momlint.model.custom_rules.form import CustomRule
+    from momlint.model.custom_rules.records import CustomRule
     from momlint.model.topology.resolved import Topic, Topology
     from momlint.prove.routed.budgets.longest import Choices
 

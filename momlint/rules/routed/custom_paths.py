@@ -26,7 +26,7 @@ from momlint.rules.routed.levels import level_topology
 
 if TYPE_CHECKING:
     from momlint.findings import Place
-    from momlint.model.custom_rules.form import CustomRule
+    from momlint.model.custom_rules.records import CustomRule
     from momlint.model.topology.resolved import Tolerate
 
 

@@ -25,7 +25,7 @@ from momlint.model.facts import product_settings as facts
 from momlint.model.facts.images import KAFKA
 from momlint.model.written_files import KAFKA_JOB
 from momlint.plan.design import OPERATOR, Design, Refusal, application_login, is_left_out, server_login
-from momlint.plan.kafka.clusters import Acl, flow_login, kafka_plan, planned_acls
+from momlint.plan.kafka.plan import Acl, flow_login, kafka_plan, planned_acls
 from momlint.plan.kafka.records import History, PlannedCluster, PlannedFlow, PlannedServer, changed_values, item_name
 from momlint.plan.kafka.settings import cluster_refusals, flow_refusals
 from momlint.plan.kafka.topics import Needs, Retention, TopicKey, existing_topics, planned_retentions

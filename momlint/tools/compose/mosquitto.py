@@ -22,7 +22,7 @@ from momlint.model.facts.product_settings import MOSQUITTO_SAVE_SECONDS
 from momlint.model.written_files import UNSUBSCRIBING_PREFIX, WAITING_SCRIPT
 from momlint.plan.design import OPERATOR, Design, Refusal, application_login, image_refusals, server_login
 from momlint.plan.mosquitto.bridges import NamedBridge, default_local_id
-from momlint.plan.mosquitto.brokers import MosquittoPlan, PlannedBroker, mosquitto_plan
+from momlint.plan.mosquitto.plan import MosquittoPlan, PlannedBroker, mosquitto_plan
 from momlint.tools.compose.mosquitto_of_0_11 import plan_of_files
 from momlint.tools.compose.numbers import Numbers
 from momlint.tools.compose.project import (

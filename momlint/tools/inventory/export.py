@@ -29,7 +29,7 @@ from momlint.checking import (
     open_input,
     undecided_file,
 )
-from momlint.checking.large_tables.commands import MemberRows, resolved_topics
+from momlint.checking.large_tables.samples import MemberRows, resolved_topics
 from momlint.findings import Place, Report
 from momlint.findings.masking import mask
 from momlint.model.opened import Opened, real_location

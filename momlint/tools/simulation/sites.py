@@ -14,7 +14,7 @@ from itertools import combinations, pairwise
 from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 
 from momlint.base.errors import UsageError
-from momlint.rules.protocols.sites.form import Numbering, Order, Site, SiteClient, SiteTree, read, tree_of
+from momlint.rules.protocols.sites.model import Numbering, Order, Site, SiteClient, SiteTree, read, tree_of
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 def open_sample(file: str, options: Options, pairs: Iterable[Sequence[str]]) -> tuple[Opened, FileResult]:
     """Check a file by class. Open its network with the failing topics, and with some between each pair of brokers."""
     from momlint.checking.checked_tables import check_tables
-    from momlint.checking.large_tables.commands import drawn_sample
+    from momlint.checking.large_tables.samples import drawn_sample
 
     result, opened, catalogue = check_tables(file, options)
     if catalogue is not None:

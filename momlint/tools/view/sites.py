@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from momlint.base.phrasing import joined
-from momlint.rules.protocols.sites.form import read
+from momlint.rules.protocols.sites.model import read
 from momlint.tools.view.form import DrawnBroker, DrawnLink, DrawnScenario, DrawnTopic, Picture, SourceLocations
 
 if TYPE_CHECKING:

@@ -4,7 +4,7 @@ from collections import Counter
 from dataclasses import replace
 
 from momlint.checking import Options, lint_unit, merge
-from momlint.checking.large_tables.commands import MemberRows
+from momlint.checking.large_tables.samples import MemberRows
 from momlint.checking.large_tables.slices import Catalogue
 from momlint.checking.pipeline import ALONE
 from momlint.findings.verdict import State

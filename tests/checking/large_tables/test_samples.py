@@ -10,7 +10,7 @@ import pytest
 
 from bench.topologies.registries import write_registry
 from momlint.checking import Options
-from momlint.checking.large_tables import commands
+from momlint.checking.large_tables import samples
 from momlint.cli import main
 from momlint.cli.queries import large_tables
 from momlint.report.schema import diff_schema
@@ -135,7 +135,7 @@ def test_a_diff_has_the_changes_of_all_rows(edits, topology, expected, both_ways
 
 
 def test_a_diff_of_many_topics_names_one_of_each_class(both_ways, monkeypatch):
-    monkeypatch.setattr(commands, "_MAX_LISTED", 0)
+    monkeypatch.setattr(samples, "_MAX_LISTED", 0)
     write_versions([EXCLUSION])
     (_, whole), (code, sample) = both_ways("diff", "old", "new")
     jsonschema.validate(sample, diff_schema())

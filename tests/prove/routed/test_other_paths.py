@@ -7,7 +7,7 @@ import pytest
 
 import momlint
 from momlint.checking import Options, lint_bytes, merge
-from momlint.model.custom_rules.form import RuleSelector
+from momlint.model.custom_rules.records import RuleSelector
 from tests.rules.custom.making import policy
 
 pytestmark = pytest.mark.usefixtures("empty_folder")

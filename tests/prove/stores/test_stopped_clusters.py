@@ -6,7 +6,7 @@ import pytest
 
 from momlint.checking import Options, lint_bytes, merge
 from momlint.findings import Report
-from momlint.model.custom_rules.form import CustomRule
+from momlint.model.custom_rules.records import CustomRule
 from tests.deployments.designs.kafka_regions import FILES
 from tests.prove.routed.engines.nusmv import nusmv
 from tests.prove.stores import stream_designs

@@ -6,7 +6,7 @@ import random
 
 from momlint.findings import Severity
 from momlint.findings.catalogue import Rule
-from momlint.model.custom_rules.form import CheckName, CustomRule
+from momlint.model.custom_rules.records import CheckName, CustomRule
 
 
 def policy(check: CheckName, code: str = "ACME1", **parameters: object) -> CustomRule:

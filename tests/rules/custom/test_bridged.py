@@ -10,7 +10,7 @@ import yaml
 
 from momlint.checking import Options, lint_bytes, merge
 from momlint.findings import Report
-from momlint.model.custom_rules.form import CustomRule, RuleSelector
+from momlint.model.custom_rules.records import CustomRule, RuleSelector
 from tests.prove.bridged.brute import published, random_overlay, random_topic
 from tests.rules.custom.making import policy
 from tests.support.budget import seeds

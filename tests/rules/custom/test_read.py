@@ -14,8 +14,8 @@ from hypothesis import strategies as st
 
 from momlint.base.errors import UsageError
 from momlint.findings import Severity
-from momlint.model.custom_rules.form import CustomRule, RuleSelector
 from momlint.model.custom_rules.read import json_schema, read_policies
+from momlint.model.custom_rules.records import CustomRule, RuleSelector
 from tests.support.budget import SCALE
 from tests.support.paths import CHECKOUT
 

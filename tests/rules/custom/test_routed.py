@@ -8,7 +8,7 @@ import pytest
 
 from momlint.checking import Options, lint_bytes, merge
 from momlint.findings import Report
-from momlint.model.custom_rules.form import CustomRule, RuleSelector
+from momlint.model.custom_rules.records import CustomRule, RuleSelector
 from tests.reference.routed_generator import random_topology
 from tests.reference.routed_series import text_of
 from tests.rules.custom.making import add_tags, policy

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from random import Random
 
-from momlint.rules.protocols.sites.form import FailoverModel, Fault
+from momlint.rules.protocols.sites.model import FailoverModel, Fault
 from momlint.tools.simulation.delivery import DeliverySimulation
 from momlint.tools.simulation.scripts import Publish, Step, Wait
 from momlint.tools.simulation.sites import DeliveryOutcome

@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterable
 from functools import partial
 
 from momlint.findings import Place
-from momlint.rules.protocols.sites.form import (
+from momlint.rules.protocols.sites.model import (
     CLIENT,
     FailoverCounterexample,
     FailoverModel,

@@ -32,8 +32,8 @@ from momlint.checking.advice.causes.wording import Repaired, add_suspects, cause
 from momlint.checking.advice.corrections import Correction, at_correction
 from momlint.checking.advice.edits import Act, DataEdit, Edits
 from momlint.checking.advice.proposals.brokers import is_about_members, is_empty_standby
-from momlint.checking.advice.proposals.form import Proposal, Tier
-from momlint.checking.advice.proposals.listing import proposals_for
+from momlint.checking.advice.proposals.ranking import proposals_for
+from momlint.checking.advice.proposals.records import Proposal, Tier
 from momlint.checking.advice.symptoms import Estate, Extents, Graph, Symptoms, is_about_input, route_of
 from momlint.checking.advice.trials import (
     UNDELIVERED,

@@ -20,7 +20,7 @@ from momlint.base.rule_files import traits_of
 from momlint.base.spelling import WORD
 from momlint.checking.advice.edits import as_text
 from momlint.checking.advice.proposals.brokers import is_about_members
-from momlint.checking.advice.proposals.form import Proposal, Tier
+from momlint.checking.advice.proposals.records import Proposal, Tier
 from momlint.checking.advice.trials import Outcome
 from momlint.findings import Finding, Related, Severity, plainest_first
 from momlint.findings.root_causes import CutExtent, RootCause

@@ -19,8 +19,8 @@ from typing import TYPE_CHECKING, Final
 
 from momlint.base.name_patterns import VARIABLE
 from momlint.checking.advice.edits import Act, as_yaml, in_flow, scalars_in
-from momlint.checking.advice.proposals.form import Rated, Proposal, Slot, Slots, Tier
 from momlint.checking.advice.proposals.links import ends_of
+from momlint.checking.advice.proposals.records import Proposal, Rated, Slot, Slots, Tier
 from momlint.checking.advice.symptoms import Fault, route_of
 from momlint.model.facts.designed_stores import CLUSTERING
 from momlint.model.topology.written_nodes import WrittenNode, written_values

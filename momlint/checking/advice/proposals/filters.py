@@ -15,7 +15,7 @@ from momlint.base.rule_files import traits_of
 from momlint.base.spelling import WORD
 from momlint.checking.advice.corrections import Clues, NearMiss, NearMisses
 from momlint.checking.advice.edits import Act, as_yaml
-from momlint.checking.advice.proposals.form import Rated, Proposal, Tier
+from momlint.checking.advice.proposals.records import Proposal, Rated, Tier
 from momlint.checking.advice.symptoms import Fault
 from momlint.findings.root_causes import TextEdit
 from momlint.model.facts.forwarding import takes_key

@@ -24,7 +24,7 @@ from momlint.base.name_patterns import VARIABLE, NamePattern, substitute
 from momlint.base.phrasing import fields_of, listed
 from momlint.checking.advice.corrections import NearMiss, Replacement
 from momlint.checking.advice.edits import Act, DataEdit, Edits, as_yaml, in_flow, scalars_in
-from momlint.checking.advice.proposals.form import Rated, Proposal, Slots, Tier
+from momlint.checking.advice.proposals.records import Proposal, Rated, Slots, Tier
 from momlint.checking.advice.symptoms import Fault
 from momlint.findings import Place, Span
 from momlint.findings.root_causes import TextEdit

@@ -24,7 +24,7 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from momlint.rules.protocols.clients.form import NONE, Compiled, Ints, SearchBudget
+from momlint.rules.protocols.clients.model import NONE, Compiled, Ints, SearchBudget
 
 #: The search checks its limits after this many cubes.
 _CLOCK_EVERY = 64

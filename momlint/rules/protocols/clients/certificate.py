@@ -38,7 +38,7 @@ from numpy.typing import NDArray
 
 from momlint.base.rendering import template
 from momlint.rules.protocols.clients.compiled import compile_question
-from momlint.rules.protocols.clients.form import (
+from momlint.rules.protocols.clients.model import (
     NONE,
     Atom,
     ClientModelTooLarge,

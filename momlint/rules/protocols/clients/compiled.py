@@ -32,7 +32,7 @@ from numpy.typing import NDArray
 
 from momlint.base.phrasing import phrase
 from momlint.base.search import reachable
-from momlint.rules.protocols.clients.form import (
+from momlint.rules.protocols.clients.model import (
     NONE,
     ClientModelTooLarge,
     ClientQuery,

@@ -14,7 +14,7 @@ from typing import NamedTuple, TypeAlias
 
 from momlint.base.rendering import template
 from momlint.findings.masking import mask
-from momlint.rules.protocols.clients.form import (
+from momlint.rules.protocols.clients.model import (
     All,
     Any,
     Atom,

@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator, Sequence
 from itertools import combinations_with_replacement
 from typing import NamedTuple, TypeAlias
 
-from momlint.rules.protocols.clients.form import NONE, Compiled, SearchBudget, TraceMove
+from momlint.rules.protocols.clients.model import NONE, Compiled, SearchBudget, TraceMove
 
 #: The global state, then the clients' local states, ascending.
 Config: TypeAlias = tuple[int, ...]

@@ -19,7 +19,9 @@ from momlint.base.phrasing import phrase
 from momlint.rules.protocols.clients.backward import BackwardResult, distance, to_mask, views
 from momlint.rules.protocols.clients.backward import search as search_backward
 from momlint.rules.protocols.clients.compiled import compile_question
-from momlint.rules.protocols.clients.form import (
+from momlint.rules.protocols.clients.forward import ClientTrace
+from momlint.rules.protocols.clients.forward import search as search_forward
+from momlint.rules.protocols.clients.model import (
     ClientModelTooLarge,
     ClientProperty,
     ClientQuery,
@@ -30,8 +32,6 @@ from momlint.rules.protocols.clients.form import (
     SearchBudget,
     atoms,
 )
-from momlint.rules.protocols.clients.forward import ClientTrace
-from momlint.rules.protocols.clients.forward import search as search_forward
 from momlint.rules.protocols.clients.replay import ClientReplay
 
 if TYPE_CHECKING:

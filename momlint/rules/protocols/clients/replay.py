@@ -12,7 +12,7 @@ from itertools import permutations
 
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import joined
-from momlint.rules.protocols.clients.form import (
+from momlint.rules.protocols.clients.model import (
     All,
     Any,
     Atom,

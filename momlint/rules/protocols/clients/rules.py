@@ -19,11 +19,11 @@ from momlint.findings.catalogue import Check, rule_names
 from momlint.findings.verdict import Property, counted_engine_use
 from momlint.model.topology.validation.nearest import did_you_mean
 from momlint.prove.interface import Outcome, Request, verdicts
-from momlint.rules.protocols.clients.form import All, ClientConstant, ClientProperty, Formula, Negation, atoms
+from momlint.rules.protocols.clients.model import All, ClientConstant, ClientProperty, Formula, Negation, atoms
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
-    from momlint.rules.protocols.clients.form import PubsubRole
+    from momlint.rules.protocols.clients.model import PubsubRole
     from momlint.rules.protocols.clients.queries import ClientQueries, ReplayedTrace
 
 

@@ -18,7 +18,7 @@ from itertools import compress, product
 from typing import NamedTuple, TypeAlias
 
 from momlint.base.components import connected
-from momlint.rules.protocols.flooding.world import (
+from momlint.rules.protocols.flooding.model import (
     LARGEST,
     Fault,
     ProtocolElement,

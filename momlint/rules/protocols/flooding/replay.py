@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from momlint.base.errors import ReplayError
-from momlint.rules.protocols.flooding.world import (
+from momlint.rules.protocols.flooding.model import (
     LARGEST,
     ProtocolElement,
     RecoveryCounterexample,

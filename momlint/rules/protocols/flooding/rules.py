@@ -15,8 +15,7 @@ from momlint.base.phrasing import counted, listed, phrase
 from momlint.findings import Draft, Place, RelatedDraft, Witness
 from momlint.prove.bounded import CROSS_CHECK_RLIMIT, EXPLORER, SOLVER, BoundedCheck, BoundedCheckTimeout
 from momlint.rules.protocols.flooding.explore import explore
-from momlint.rules.protocols.flooding.replay import FinalState, Notice, ReplayedRecoveryStep, replay
-from momlint.rules.protocols.flooding.world import (
+from momlint.rules.protocols.flooding.model import (
     FAULTS,
     LARGEST,
     Fault,
@@ -27,6 +26,7 @@ from momlint.rules.protocols.flooding.world import (
     Subnetwork,
     parts,
 )
+from momlint.rules.protocols.flooding.replay import FinalState, Notice, ReplayedRecoveryStep, replay
 from momlint.solvers.sessions import SolverLimits
 
 if TYPE_CHECKING:

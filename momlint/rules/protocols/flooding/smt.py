@@ -19,7 +19,7 @@ from itertools import combinations
 from typing import NamedTuple
 
 from momlint.base.rendering import template
-from momlint.rules.protocols.flooding.world import (
+from momlint.rules.protocols.flooding.model import (
     LARGEST,
     Fault,
     ProtocolElement,

@@ -12,7 +12,7 @@ broker has been replaced because it was suspected, but can still send.
 
 Applies protocol steps to a state of the failover search, and detects the violations that they cause.
 
-`momlint.rules.protocols.sites.form.Kind` lists the steps. A site has one active broker at a time, and its *term* numbers
+`momlint.rules.protocols.sites.model.Kind` lists the steps. A site has one active broker at a time, and its *term* numbers
 those brokers from 0. A term of -1 selects the active broker.
 
 A site that cannot fail takes its steps immediately. This loses no behaviour, because a slow site is equivalent to a
@@ -26,7 +26,7 @@ from collections.abc import Collection, Iterator
 from itertools import combinations, permutations
 from typing import Literal
 
-from momlint.rules.protocols.sites.form import (
+from momlint.rules.protocols.sites.model import (
     CLIENT,
     FAULTS,
     FailoverCounterexample,

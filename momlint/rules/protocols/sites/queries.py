@@ -21,7 +21,7 @@ from momlint.findings import Draft, Place, RelatedDraft, Witness
 from momlint.model.topology.places import delivery_places
 from momlint.prove.bounded import CROSS_CHECK_RLIMIT, EXPLORER, SOLVER, BoundedCheck, BoundedCheckTimeout
 from momlint.rules.protocols.sites.explore import explore
-from momlint.rules.protocols.sites.form import (
+from momlint.rules.protocols.sites.model import (
     CLIENT,
     FAULTS,
     Design,

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from momlint.base.errors import ReplayError
-from momlint.rules.protocols.sites.form import CLIENT, FailoverCounterexample, FailoverModel, FailoverStep
+from momlint.rules.protocols.sites.model import CLIENT, FailoverCounterexample, FailoverModel, FailoverStep
 
 
 @dataclass(slots=True)

@@ -40,7 +40,7 @@ from momlint.rules.protocols.sites.queries import drafts
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
-    from momlint.rules.protocols.sites.form import DesignCase, Site, SiteClient, Starvation
+    from momlint.rules.protocols.sites.model import DesignCase, Site, SiteClient, Starvation
     from momlint.rules.protocols.sites.queries import FailoverCheck
 
 
@@ -81,7 +81,7 @@ class DeliveryAnalysis:
     """The analysis (`momlint.prove.interface.Analysis`) of one tree of sites."""
 
     def __init__(self, loaded: LoadedTopology, request: Request) -> None:
-        from momlint.rules.protocols.sites.form import read, tree_of
+        from momlint.rules.protocols.sites.model import read, tree_of
         from momlint.rules.protocols.sites.queries import FailoverCheck
 
         self.loaded = loaded

@@ -20,7 +20,7 @@ from itertools import combinations
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.base.rendering import template
-from momlint.rules.protocols.sites.form import (
+from momlint.rules.protocols.sites.model import (
     CLIENT,
     FAULTS,
     FailoverCounterexample,

@@ -17,7 +17,7 @@ from collections.abc import Collection, Iterator
 from itertools import combinations, product
 from typing import NamedTuple, TypeAlias
 
-from momlint.rules.protocols.sites.form import CLIENT, FailoverModel, FailoverStep, Fault
+from momlint.rules.protocols.sites.model import CLIENT, FailoverModel, FailoverStep, Fault
 
 #: The (publisher, topic) of each event.
 Script: TypeAlias = tuple[tuple[int, str], ...]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from momlint.base.access import Access
 from momlint.checking.reading import open_bytes
-from momlint.rules.protocols.clients.form import PubsubModel
+from momlint.rules.protocols.clients.model import PubsubModel
 from momlint.rules.protocols.clients.read import read
 
 

@@ -13,7 +13,7 @@ import pytest
 
 from momlint.cli import main
 from momlint.rules.protocols.clients.certificate import Excluded, scripts, violation
-from momlint.rules.protocols.clients.form import ClientQuery, Compiled
+from momlint.rules.protocols.clients.model import ClientQuery, Compiled
 from momlint.rules.protocols.clients.queries import decide, invariant_of
 from momlint.solvers.sessions import SolverLimits
 from tests.rules.protocols.clients.reading import form_of

@@ -9,7 +9,7 @@ import pytest
 
 from momlint.rules.protocols.clients import queries
 from momlint.rules.protocols.clients.certificate import violation
-from momlint.rules.protocols.clients.form import ClientQuery
+from momlint.rules.protocols.clients.model import ClientQuery
 from momlint.rules.protocols.clients.queries import decide, invariant_of
 from momlint.rules.protocols.clients.replay import ClientReplay
 from momlint.solvers.sessions import SolverLimits

@@ -14,14 +14,14 @@ from momlint.findings import Report
 from momlint.report.json import witness_object
 from momlint.rules.protocols.clients import certificate, queries
 from momlint.rules.protocols.clients.compiled import compile_question
-from momlint.rules.protocols.clients.form import (
+from momlint.rules.protocols.clients.forward import search
+from momlint.rules.protocols.clients.model import (
     ClientModelTooLarge,
     ClientQuery,
     OutOfBudget,
     PubsubModel,
     SearchBudget,
 )
-from momlint.rules.protocols.clients.forward import search
 from momlint.rules.protocols.clients.queries import decide
 from momlint.rules.protocols.clients.replay import ClientReplay
 from momlint.solvers.sessions import GaveUp

@@ -15,7 +15,7 @@ from momlint.checking import Options, lint_bytes, merge
 from momlint.cli import main
 from momlint.findings import Report
 from momlint.report.json import render
-from momlint.rules.protocols.flooding.world import _connected, _small
+from momlint.rules.protocols.flooding.model import _connected, _small
 from tests.support.budget import seeds
 from tests.support.paths import CHECKOUT
 from tests.support.verdicts import without_engines

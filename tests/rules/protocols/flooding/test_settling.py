@@ -8,9 +8,7 @@ import pytest
 
 from momlint.base.errors import ReplayError
 from momlint.rules.protocols.flooding.explore import explore
-from momlint.rules.protocols.flooding.replay import ProtocolRun, replay
-from momlint.rules.protocols.flooding.smt import decide
-from momlint.rules.protocols.flooding.world import (
+from momlint.rules.protocols.flooding.model import (
     FAULTS,
     LARGEST,
     Fault,
@@ -21,6 +19,8 @@ from momlint.rules.protocols.flooding.world import (
     RecoveryStep,
     RecoveryWorld,
 )
+from momlint.rules.protocols.flooding.replay import ProtocolRun, replay
+from momlint.rules.protocols.flooding.smt import decide
 from momlint.solvers.sessions import SolverLimits
 from tests.rules.protocols.flooding.worlds import COMPLETE, MUTATIONS, PATH, SQUARE, TRIANGLE, random_world, world
 from tests.support.budget import seeds

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from random import Random
 
-from momlint.rules.protocols.flooding.world import (
+from momlint.rules.protocols.flooding.model import (
     BOUND,
     PROTOCOL,
     ProtocolElement,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import random
 
-from momlint.rules.protocols.sites.form import FailoverBound, FailoverMember, FailoverModel, Safeguards
+from momlint.rules.protocols.sites.model import FailoverBound, FailoverMember, FailoverModel, Safeguards
 
 ORDERS = [("none", None), ("fifo", "publisher"), ("fifo", "link"), ("total", "sequencer"), ("total", "subscriber")]
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 
-from momlint.rules.protocols.sites.form import FailoverCounterexample, FailoverModel, FailoverStep
+from momlint.rules.protocols.sites.model import FailoverCounterexample, FailoverModel, FailoverStep
 
 Broker = tuple[int, int]
 

@@ -6,7 +6,7 @@ import pytest
 
 from momlint.base.access import Access
 from momlint.checking.reading import open_bytes
-from momlint.rules.protocols.sites.form import Design, read
+from momlint.rules.protocols.sites.model import Design, read
 from tests.rules.protocols.sites.reading import findings_of, report_of
 
 TOPOLOGY = """\

@@ -9,7 +9,7 @@ from __future__ import annotations
 import pytest
 
 from momlint.rules.protocols.sites.explore import explore
-from momlint.rules.protocols.sites.form import FAULTS
+from momlint.rules.protocols.sites.model import FAULTS
 from momlint.rules.protocols.sites.replay import replay
 from momlint.rules.protocols.sites.smt import decide
 from momlint.solvers.sessions import SolverLimits

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from momlint.checking.advice.edits import DataEdit, Files
 from momlint.checking.advice.proposals import brokers, filters, links
-from momlint.checking.advice.proposals.form import Proposal
+from momlint.checking.advice.proposals.records import Proposal
 from momlint.checking.advice.symptoms import Fault
 from momlint.model.facts.forwarding import implements_key
 
