@@ -1,6 +1,7 @@
 """Gives each condition that a proof can assume its one sentence, which says what an operator must check.
 
-To add a condition, name it in `Proof.assumed`, add its row to `CONDITIONS`, and run ``scripts/write_references.py``.
+To add a condition, name it in `Proof.assumed`, add its row to `CONDITIONS`, and run
+``scripts/generate/write_references.py``.
 """
 
 from __future__ import annotations

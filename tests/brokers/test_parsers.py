@@ -1,4 +1,4 @@
-"""Compares momlint with the real parsers on a seeded sample. ``scripts/compare_parsers.py`` runs longer series."""
+"""Compares momlint with the real parsers on a seeded sample. ``bench.accuracy.compare_parsers`` runs longer series."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """Compare the verdict with real Mosquitto and NATS brokers after one random edit of any setting.
 
-`scripts/compare_edits.py` runs more seeds.
+`bench.accuracy.compare_edits` runs more seeds.
 """
 
 from __future__ import annotations

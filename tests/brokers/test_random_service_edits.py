@@ -1,6 +1,6 @@
 """Compare the findings with Spring Boot and a .NET host after one random edit of a service's settings.
 
-`scripts/compare_edits.py` runs more seeds.
+`bench.accuracy.compare_edits` runs more seeds.
 """
 
 from __future__ import annotations

@@ -59,7 +59,7 @@ def test_link_targets_exist(path: Path) -> None:
 @pytest.mark.slow
 def test_generated_pages_are_current(script: str) -> None:
     done = subprocess.run(
-        [sys.executable, f"scripts/{script}", "--check"],
+        [sys.executable, f"scripts/generate/{script}", "--check"],
         cwd=CHECKOUT,
         env={**os.environ, "PYTHONPATH": str(CHECKOUT)},
         capture_output=True,

@@ -1,4 +1,4 @@
-"""The scratch folder in which a walkthrough page runs. The tests and `scripts/write_console_blocks.py` share it."""
+"""The scratch folder in which a walkthrough page runs. The tests and `write_console_blocks.py` share it."""
 
 from __future__ import annotations
 

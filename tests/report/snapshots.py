@@ -1,7 +1,7 @@
 """Render the report of each rule in every format as a readable snapshot.
 
-`scripts/write_snapshots.py` writes the snapshots and `test_snapshots.py` compares them. The input is the rule's
-incorrect example. Rules that no input triggers use a constructed finding.
+`scripts/generate/write_snapshots.py` writes the snapshots and `test_snapshots.py` compares them. The input is the
+rule's incorrect example. Rules that no input triggers use a constructed finding.
 """
 
 from __future__ import annotations

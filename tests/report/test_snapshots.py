@@ -1,4 +1,4 @@
-"""Compare the reports of every rule with the snapshots that scripts/write_snapshots.py writes."""
+"""Compare the reports of every rule with the snapshots that scripts/generate/write_snapshots.py writes."""
 
 from __future__ import annotations
 
@@ -12,7 +12,9 @@ from tests.report.snapshots import FOLDER, snapshot
 @pytest.mark.slow
 def test_snapshot(rule: Rule) -> None:
     written = (FOLDER / f"{rule.code}.txt").read_text(encoding="utf-8")
-    assert snapshot(rule) == written, "read the change (scripts/write_snapshots.py, git diff) before you commit it"
+    assert snapshot(rule) == written, (
+        "read the change (scripts/generate/write_snapshots.py, git diff) before you commit it"
+    )
     assert f"[{rule.code}]" in written, "the rule's own finding is in it"
 
 

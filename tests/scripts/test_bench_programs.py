@@ -14,7 +14,7 @@ PROGRAMS = sorted(
 
 
 def test_both_kinds_of_program_are_found():
-    assert {"bench.topologies.bench_estates", "bench.accuracy.ordinary.__main__"} <= set(PROGRAMS)
+    assert {"bench.topologies.bench_estates", "bench.mistakes.__main__"} <= set(PROGRAMS)
 
 
 @pytest.mark.slow

@@ -8,7 +8,7 @@ import pytest
 from tests.support.paths import CHECKOUT
 from tests.support.repositories import mosquitto
 
-SCRIPT = CHECKOUT / "scripts" / "check_repositories.py"
+SCRIPT = CHECKOUT / "bench" / "accuracy" / "check_repositories.py"
 
 
 @pytest.mark.release

@@ -1,4 +1,4 @@
-"""The programs in `bench.accuracy.connections` select commits, repeat edits, and count only what a change adds."""
+"""The programs in `bench.accuracy.connections` select commits, and count only what a change adds."""
 
 import subprocess
 import sys
@@ -7,8 +7,7 @@ from pathlib import Path
 import pytest
 
 from bench.accuracy.connections.commits import touching_commits
-from bench.accuracy.connections.edits import moved
-from bench.accuracy.connections.recorded import RecordedEdit, Replacement, apply, rows_of
+from bench.accuracy.connections.replay import rows_of
 from bench.accuracy.forked import added_findings
 from bench.accuracy.replay_changes import git
 from tests.support.paths import CHECKOUT
@@ -55,10 +54,6 @@ def finding(severity, line, message="text"):
     return {"severity": severity, "code": "MOM808", "file": "a", "span": span, "message": message}
 
 
-def edit_of(*replacements):
-    return RecordedEdit("", "", "", "", "", "", [Replacement("a", *fields) for fields in replacements])
-
-
 def test_only_new_and_raised_findings_are_added():
     error, warning = finding("error", 1), finding("warning", 1)
     second = finding("error", 1, "another")
@@ -69,48 +64,12 @@ def test_only_new_and_raised_findings_are_added():
     assert added_findings([], [warning, second]) == [second, warning]
 
 
-def test_every_place_refers_to_the_unedited_file(tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)
-    Path("a").write_bytes(b"one\r\ntwo\r\nthree\r\nkey=secret;\r\nport 1\r\n")
-    numbers = apply(edit_of(("1+", "", r"x\ny\nz"), ("2-3", "", ""), ("4:5-10", "", "new"), ("5", "1", "2")))
-    assert Path("a").read_bytes() == b"one\r\nx\r\ny\r\nz\r\nkey=new;\r\nport 2\r\n"
-    assert moved([finding("error", 2), finding("error", 4)], numbers) == [finding("error", 5)]
-    apply(edit_of(("all", "", "")))
-    assert not Path("a").exists()
-
-
-@pytest.mark.parametrize(("place", "old"), [("1", "x"), ("1", "z"), ("9", "y")])
-def test_an_ambiguous_or_missing_token_is_refused(tmp_path, monkeypatch, place, old):
-    monkeypatch.chdir(tmp_path)
-    Path("a").write_text("x y x\n")
-    with pytest.raises(ValueError, match=r"^a"):
-        apply(edit_of((place, old, "new")))
-
-
 def test_only_changes_of_a_broker_outside_the_documentation_are_selected(clone):
     port = commit("compose.yaml", COMPOSE.replace("5672", "5673"))
     commit("README.md", "amqp://rabbitmq:5672\n")
     commit("app.ini", "# kafka_host = old\nworkers = 4\n")
     host = commit("app.ini", "kafka_host = events\n")
     assert touching_commits() == [port, host]
-
-
-@pytest.mark.release
-def test_edits_are_counted_by_label(clone, tmp_path):
-    head = git("rev-parse", "HEAD").strip()
-    (tmp_path / "edits.tsv").write_text(
-        "repository\tcommit\tedit\tlabel\tside\tkind\n"
-        f"acme+shop\t{head}\tb1\tbreaking\tclient\tport\n"
-        f"acme+shop\t{head}\th1\tharmless\tboth\trename\n"
-    )
-    (tmp_path / "replacements.tsv").write_text(
-        "repository\tedit\tfile\tplace\told\tnew\n"
-        "acme+shop\tb1\tcompose.yaml\t10\t5672\t5673\n"
-        "acme+shop\th1\tcompose.yaml\t2\trabbitmq\tbus\n"
-        "acme+shop\th1\tcompose.yaml\t10\trabbitmq\tbus\n"
-    )
-    assert {"breaking\t1\t0\t0\t0", "harmless\t0\t0\t1\t0"} <= set(run("edits", tmp_path, tmp_path))
-    assert not git("status", "--porcelain")
 
 
 @pytest.mark.release

@@ -1,1 +1,1 @@
-"""Measures what ``check --base`` reports about connections, after recorded edits and over real commits."""
+"""Replays the commits that touch a broker's name, port or address, with ``check --base``."""

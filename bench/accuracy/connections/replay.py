@@ -21,8 +21,10 @@ RESULTS gets these kinds of row after each commit. A second run skips the commit
 from __future__ import annotations
 
 import argparse
+import csv
 import multiprocessing
 import os
+import sys
 import tempfile
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
@@ -31,10 +33,8 @@ from pathlib import Path
 from subprocess import CalledProcessError
 from typing import NamedTuple
 
-from bench.accuracy.connections.recorded import rows_of
 from bench.accuracy.forked import Finding, added_findings, check_in_fork, place_of
-from bench.accuracy.renames.replay import check_out
-from bench.accuracy.replay_changes import in_temporary_clone
+from bench.accuracy.replay_changes import git, in_temporary_clone
 
 _KINDS = ("done", "error", "warning", "MOM9xx", "exit 2", "timeout", "no report", "no checkout")
 _USAGE_ERROR = 2
@@ -109,6 +109,24 @@ def print_totals(results: Path) -> None:
         commits = {(row["repository"], row["commit"]) for row in rows if row["kind"] == kind}
         print(kind, counts[kind], len(commits), len({repository for repository, _ in commits}), sep="\t")
     print(f"{sum(float(row['message']) for row in rows if row['kind'] == 'done'):.0f} CPU s")
+
+
+def rows_of(table: Path) -> list[dict[str, str]]:
+    """Return the rows of a tab-separated table in which quotes are ordinary text."""
+    with table.open(encoding="utf-8", newline="") as lines:
+        return list(csv.DictReader(lines, delimiter="\t", quoting=csv.QUOTE_NONE, restval=""))
+
+
+def check_out(commit: str) -> None:
+    """Check a commit out. If a partial copy of the repository lacks some files, say so and go on without them."""
+    try:
+        git("checkout", "--quiet", "--force", "--detach", commit)
+    except CalledProcessError:
+        if not git("rev-parse", "HEAD").startswith(commit):
+            raise
+        missing = git("ls-files", "--deleted", "-z").split("\0")[:-1]
+        git("update-index", "--skip-worktree", "--", *missing)
+        print(f"{commit[:8]}: {len(missing)} files are missing", file=sys.stderr)
 
 
 def main(arguments: Sequence[str] | None = None) -> None:

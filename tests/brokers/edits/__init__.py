@@ -6,7 +6,7 @@ A product is a module of this package with two functions:
 * ``observe(deployments, patience=1.0) -> Iterator[Observation]`` runs real brokers and yields one observation for each
   deployment, in order. `patience` multiplies the time that it waits for a message.
 
-Neither function uses momlint. `scripts/compare_edits.py` runs them and compares the results. Use
+Neither function uses momlint. `bench.accuracy.compare_edits` runs them and compares the results. Use
 ``--patience 3`` for a measurement, so that the wait includes the first retry of a Mosquitto bridge.
 
 The folder ``working`` has the deployments to edit. Their edits leave images, certificates and requirements

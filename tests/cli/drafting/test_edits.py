@@ -1,4 +1,4 @@
-"""Runs a sample of the trials of ``bench/accuracy/drafts.py``."""
+"""Tests that drafted requirements catch random edits that break a delivery."""
 
 import pytest
 

@@ -86,7 +86,7 @@ def test_keys_references_and_harmless_values_stay_readable(line):
 
 
 def test_every_setting_of_a_catalogue_is_known():
-    """If this fails, run scripts/write_known_words.py."""
+    """If this fails, run scripts/generate/write_known_words.py."""
     names = []
     for path in (CHECKOUT / "momlint" / "readers" / "products" / "catalogues").glob("*.json"):
         names += json.loads(path.read_text(encoding="utf-8")).get("settings", ())

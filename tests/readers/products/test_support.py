@@ -23,8 +23,8 @@ def test_each_setting_has_one_status(kind):
 
 
 def test_the_support_page_is_current():
-    script = runpy.run_path(str(CHECKOUT / "scripts/write_support_page.py"))
-    assert script["PAGE"].read_text(encoding="utf-8") == script["page"](), "run scripts/write_support_page.py"
+    script = runpy.run_path(str(CHECKOUT / "scripts/generate/write_support_page.py"))
+    assert script["PAGE"].read_text(encoding="utf-8") == script["page"](), "run scripts/generate/write_support_page.py"
 
 
 @pytest.mark.parametrize(

@@ -18,17 +18,17 @@ all uses of a `ValueType` share. In a name, ``*`` matches text without a dot, an
 
 ``scripts/regenerate`` does not write these files. To add a release, give a script all releases, old and new:
 
-- Kafka: ``scripts/write_kafka_catalogues.py`` takes a folder of jars for each.
-- RabbitMQ: ``scripts/write_rabbitmq_catalogue.py`` takes the ``plugins`` folder of each.
-- Artemis: ``scripts/write_artemis_catalogue.py`` takes the ``artemis-server`` jar of each.
-- Strimzi and the RabbitMQ operators: ``scripts/write_resource_catalogues.py`` takes a clone of each operator. Review
-  the new fields for their effect on routing.
+- Kafka: ``scripts/generate/write_kafka_catalogues.py`` takes a folder of jars for each.
+- RabbitMQ: ``scripts/generate/write_rabbitmq_catalogue.py`` takes the ``plugins`` folder of each.
+- Artemis: ``scripts/generate/write_artemis_catalogue.py`` takes the ``artemis-server`` jar of each.
+- Strimzi and the RabbitMQ operators: ``scripts/generate/write_resource_catalogues.py`` takes a clone of each operator.
+  Review the new fields for their effect on routing.
 
 For NATS and Mosquitto, edit the JSON file from the broker's ``server/opts.go`` or ``src/conf.c``, and classify the new
 names in ``momlint/readers/products/support/``.
 
 Add a rule across Kafka's or RabbitMQ's settings to the table in that product's ``setting_checks.py``. Then run
-``scripts/compare_parsers.py``.
+``python -m bench.accuracy.compare_parsers``.
 """
 
 from __future__ import annotations

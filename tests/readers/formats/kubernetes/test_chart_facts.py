@@ -1,4 +1,4 @@
-"""Compares the chart adapters with the output of ``helm template``, as `scripts/record_chart_facts.py` recorded it."""
+"""Compares the chart adapters with the output of ``helm template``, as `record_chart_facts.py` recorded it."""
 
 import json
 import re

@@ -1,6 +1,6 @@
 """Print momlint's verdict on each of several repository checkouts, as tab-separated values.
 
-    python scripts/check_repositories.py CHECKOUT...
+    python -m bench.accuracy.check_repositories CHECKOUT...
 
 Each checkout is checked like ``momlint check .``, with both engines. Compare the output of two commits to see which
 verdicts a change affects. ``bench/accuracy/public_repositories.tsv`` lists public repositories and their commits.

@@ -1,6 +1,6 @@
 """Update the output below each `$ momlint` command in the documentation. Review the diff before you commit.
 
-Usage: python scripts/write_console_blocks.py [PAGE...]
+Usage: python scripts/generate/write_console_blocks.py [PAGE...]
 
 A block of several commands is updated only in a walkthrough. A walkthrough is a page with titled code blocks. Each
 titled block is saved as a file, or edits it if it is a `diff`. The commands, which may include `cd` and `git`, run in
@@ -21,11 +21,11 @@ import tempfile
 from functools import partial
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).parents[1]))
+sys.path.insert(0, str(Path(__file__).parents[2]))
 
 from tests.docs.walking import Walk
 
-ROOT = Path(__file__).parents[1]
+ROOT = Path(__file__).parents[2]
 BLOCK = re.compile(r"(?<=^```console\n)(\$ momlint [^\n]*)\n(?!\$ )(.*?)(?=^```$)", re.MULTILINE | re.DOTALL)
 #: Matches a code block in a walkthrough, and the output block that may follow it.
 STEP = re.compile(

@@ -1,6 +1,6 @@
 """Compares momlint's verdict on the values of a chart with its verdict on the output of ``helm template``.
 
-Usage: scripts/compare_charts.py CHARTS OUTPUT [PATTERN]
+Usage: python -m bench.accuracy.compare_charts CHARTS OUTPUT [PATTERN]
 
 Each subfolder of CHARTS holds one version of a supported chart, with its dependencies. The script writes each set-up of
 `chart_setups.yaml` to ``OUTPUT/CHART-VERSION/SETUP/FORM``, and reuses output that Helm has rendered there. PATTERN is
@@ -23,9 +23,9 @@ from pathlib import Path
 from typing import Any
 
 import yaml
-from record_chart_facts import nested
 
 import momlint
+from scripts.generate.record_chart_facts import nested
 
 SETUPS = Path(__file__).with_name("chart_setups.yaml")
 RELEASE, NAMESPACE = "bus", "works"

@@ -1,6 +1,6 @@
 """Write the words that the readers know, which an excerpt of a broker's file may show.
 
-    python scripts/write_known_words.py
+    python scripts/generate/write_known_words.py
 
 The words come from the catalogues of settings, the readers' tables and string literals, and the messages.
 """
@@ -12,7 +12,7 @@ import re
 from collections.abc import Iterator
 from pathlib import Path
 
-PACKAGE = Path(__file__).resolve().parent.parent / "momlint"
+PACKAGE = Path(__file__).resolve().parents[2] / "momlint"
 OUTPUT = PACKAGE / "findings" / "masking" / "known_words.txt"
 #: A word has at least three characters, because an excerpt shows every shorter one.
 _WORD = re.compile(r"(?<![A-Za-z0-9])[A-Za-z][A-Za-z0-9]{2,}")

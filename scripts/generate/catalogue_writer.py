@@ -10,7 +10,7 @@ from typing import Any
 
 from momlint.readers.products.catalogues import Definition, ValueType
 
-FOLDER = Path(__file__).resolve().parent.parent / "momlint" / "readers" / "products" / "catalogues"
+FOLDER = Path(__file__).resolve().parents[2] / "momlint" / "readers" / "products" / "catalogues"
 
 
 def write_catalogue(

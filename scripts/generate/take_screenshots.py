@@ -1,6 +1,6 @@
 """Take the screenshots for the documentation. Review them before you commit.
 
-Usage: python scripts/take_screenshots.py
+Usage: python scripts/generate/take_screenshots.py
 
 Needs selenium and Debian's chromium and chromium-driver.
 """
@@ -15,7 +15,7 @@ import time
 from collections.abc import Sequence
 from pathlib import Path
 
-ROOT = Path(__file__).parents[1]
+ROOT = Path(__file__).parents[2]
 sys.path.insert(0, str(ROOT))
 
 from tests.tools.studio.serving import studio  # noqa: E402

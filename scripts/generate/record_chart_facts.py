@@ -1,6 +1,6 @@
 """Records what ``helm template`` makes of random values for Bitnami's charts.
 
-Usage: scripts/record_chart_facts.py FOLDER
+Usage: scripts/generate/record_chart_facts.py FOLDER
 
 Each subfolder of FOLDER holds one version of the chart ``kafka`` or ``rabbitmq``, with its dependencies. Remove its
 ``NOTES.txt``, which fails for some valid values in old versions.
@@ -22,7 +22,7 @@ from typing import Any
 
 import yaml
 
-RECORD = Path(__file__).parents[1] / "tests/readers/formats/kubernetes/chart_facts.jsonl"
+RECORD = Path(__file__).parents[2] / "tests/readers/formats/kubernetes/chart_facts.jsonl"
 RELEASES_PER_VERSION = 6
 PROTOCOLS = ["PLAINTEXT", "SASL_PLAINTEXT", "SASL_SSL", "SSL"]
 SHARED: dict[str, list[Any]] = {

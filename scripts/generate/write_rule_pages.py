@@ -1,7 +1,7 @@
 """Write docs/rules/: an index and a page for each rule, from rules/*.yaml.
 
-python scripts/write_rule_pages.py            # write
-python scripts/write_rule_pages.py --check    # check that the pages are current
+python scripts/generate/write_rule_pages.py            # write
+python scripts/generate/write_rule_pages.py --check    # check that the pages are current
 """
 
 from __future__ import annotations
@@ -12,8 +12,8 @@ from pathlib import Path
 from momlint.cli.information.explain import effect, yields
 from momlint.findings.catalogue import Rule, load_rules
 
-FOLDER = Path(__file__).parents[1] / "docs" / "rules"
-HEADER = "<!-- Written by scripts/write_rule_pages.py from rules/; change it there. -->\n"
+FOLDER = Path(__file__).parents[2] / "docs" / "rules"
+HEADER = "<!-- Written by scripts/generate/write_rule_pages.py from rules/; change it there. -->\n"
 
 
 def index(rules: tuple[Rule, ...]) -> str:
@@ -82,7 +82,7 @@ def main(arguments: list[str]) -> int:
         found = {path.name: path.read_text(encoding="utf-8") for path in FOLDER.glob("*.md")}
         stale = sorted(name for name in {*pages, *found} if pages.get(name) != found.get(name))
         if stale:
-            print(f"docs/rules: {', '.join(stale)}: run scripts/write_rule_pages.py", file=sys.stderr)
+            print(f"docs/rules: {', '.join(stale)}: run scripts/generate/write_rule_pages.py", file=sys.stderr)
         return 1 if stale else 0
     FOLDER.mkdir(exist_ok=True)
     for path in FOLDER.glob("*.md"):

@@ -1,6 +1,6 @@
 """Write tests/report/snapshots: every rule's report in every format. Read the change before you commit it.
 
-python scripts/write_snapshots.py
+python scripts/generate/write_snapshots.py
 """
 
 from __future__ import annotations
@@ -8,7 +8,7 @@ from __future__ import annotations
 import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).parents[1]))
+sys.path.insert(0, str(Path(__file__).parents[2]))
 
 from tests.report.snapshots import FOLDER, all_snapshots
 

@@ -17,8 +17,6 @@ import sys
 from collections import Counter
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).parents[1]))
-
 from tests.brokers.edits.client_comparison import ClientResult, client_results
 from tests.brokers.edits.client_container import CLIENT
 from tests.brokers.edits.comparison import FAULTS, Result, alarms, check, classify, describe, exits_with_1

@@ -1,4 +1,0 @@
-"""Measures which edits of ordinary repositories fail a check. Start with `__main__`.
-
-Only `checking` imports momlint. The other modules search plain text, so they also edit what momlint cannot read.
-"""
