@@ -59,7 +59,8 @@ from momlint.findings import (
 from momlint.findings.catalogue import selector_of
 from momlint.findings.citations import citation
 from momlint.findings.verdict import Limit, Property
-from momlint.prove.interface import Acceptance, Analysis, FleetServices, Outcome, Request
+from momlint.prove.interface import Analysis, FleetServices, Outcome, Request
+from momlint.prove.options import Acceptance
 from momlint.rules.analysers import analysers_of
 from momlint.rules.structure import empty_promises
 

@@ -17,7 +17,8 @@ from momlint.findings import (
 )
 from momlint.findings.baseline import Baseline
 from momlint.findings.catalogue import is_selected, rule_name, rule_names, selector_named
-from momlint.prove.interface import EngineChoice, Request
+from momlint.prove.interface import Request
+from momlint.prove.options import EngineChoice
 from momlint.source.workspace import RenderSettings, Workspace
 
 if TYPE_CHECKING:

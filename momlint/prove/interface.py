@@ -8,18 +8,16 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Any, Literal, NamedTuple, Protocol, TypeAlias
+from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, TypeAlias
 
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place, Proof, RelatedDraft, ReportSection, Summary
+from momlint.prove.options import Acceptance, EngineChoice
 
 if TYPE_CHECKING:
-    from momlint.findings.shown_faults import ShownFaults
     from momlint.model.custom_rules.records import CustomRule
     from momlint.model.topology.load import LoadedTopology
-
-EngineChoice: TypeAlias = Literal["auto", "graph", "smt", "nusmv"]
 #: Recovery tables by URL, in the analyser's own format.
 Tables: TypeAlias = Mapping[str, Any]
 
@@ -37,13 +35,6 @@ class FleetServices(NamedTuple):
     excerpts: Mapping[tuple[str, int], Any] | None = None
     tables: Tables | None = None
     catalogue: Any = None
-
-
-class Acceptance(NamedTuple):
-    """The files and `lines` at which a comment suppresses some rules, and the faults of theirs in the baseline."""
-
-    lines: frozenset[tuple[str, int]] = frozenset()
-    recorded: Sequence[ShownFaults] = ()
 
 
 def _may_be_hidden(draft: Draft) -> bool:

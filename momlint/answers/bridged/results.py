@@ -77,7 +77,7 @@ from momlint.model.topology.takeover import Role
 from momlint.prove.bridged.graph.arrivals import bit_set, members_of
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.prove.bridged.requirements.listing import list_requirements
-from momlint.rules.bridged.deliveries.obstacles import name_after_failover
+from momlint.rules.bridged.deliveries.undelivered import name_after_failover
 
 if TYPE_CHECKING:
     from momlint.model.facts.stores import Store

@@ -44,9 +44,9 @@ from momlint.model.network.protocols import translated
 from momlint.model.topology.resolved import Topic, Topology
 from momlint.prove.bridged.choices.addresses import TrafficEnds, Ways
 from momlint.prove.bridged.deliveries.judge import DeliveryQuery, Judge, check_requirements
+from momlint.prove.bridged.deliveries.lone_subscribers import lone_verdicts
 from momlint.prove.bridged.deliveries.violations import DeliveryVerdict
 from momlint.prove.bridged.graph.arrivals import Followed, Follower, bit_set, members_of
-from momlint.rules.bridged.deliveries.lone_subscribers import lone_verdicts
 
 #: Filters are traced back through rewrites only if there are at most this many pairs of the two.
 _MAX_TRACED = 100_000

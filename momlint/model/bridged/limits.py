@@ -8,15 +8,12 @@ Gives the check of each requirement its own time limit, so that an expensive one
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Collection, Iterable, Iterator
-from dataclasses import dataclass, field, replace
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass, field
 from enum import Enum
-from itertools import islice
 from typing import TYPE_CHECKING, Final, TypeVar
 
 from momlint.base.clock import limited
-from momlint.base.phrasing import counted
-from momlint.findings import Draft
 
 if TYPE_CHECKING:
     from momlint.model.bridged.form import BridgedNetwork
@@ -24,8 +21,6 @@ if TYPE_CHECKING:
 
 #: The maximum number of findings of one kind.
 MOST = 100
-
-_Fault = TypeVar("_Fault")
 
 T = TypeVar("T")
 #: After this many timeouts, each check gets only this share of the limit. Thousands of requirements may be expensive.
@@ -40,19 +35,6 @@ def is_at_limit(net: BridgedNetwork, reported: int) -> bool:
 def most_findings(net: BridgedNetwork, limit: int) -> int:
     """Return a check's own `limit` of findings, or `sys.maxsize` if the topology has selectors."""
     return sys.maxsize if net.topology.is_expanded else limit
-
-
-def within_limit(
-    net: BridgedNetwork, faults: Collection[_Fault], describe: Callable[[_Fault], Draft]
-) -> Iterator[Draft]:
-    """Yield a finding for each fault up to the limit. The last finding counts the omitted ones."""
-    shown = MOST if is_at_limit(net, len(faults)) else len(faults)
-    for number, draft in enumerate(map(describe, islice(faults, shown)), 1):
-        if number == shown < len(faults):
-            omitted = counted(len(faults) - shown, "more finding of this kind is", "more findings of this kind are")
-            yield replace(draft, help=f"{draft.help}; {omitted} omitted")
-        else:
-            yield draft
 
 
 class TimedOut(Enum):

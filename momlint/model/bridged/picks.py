@@ -15,7 +15,6 @@ from dataclasses import replace
 from itertools import product
 from typing import NamedTuple, TypeAlias
 
-from momlint.findings import RelatedDraft
 from momlint.model.bridged.families import may_follow
 from momlint.model.bridged.form import Arc, BridgedNetwork
 from momlint.model.facts.choices import AddressChoice
@@ -136,17 +135,6 @@ def picks_of(net: BridgedNetwork, arc: Arc) -> Iterator[Pick]:
         choice = _choice_at(net, link, picked, at_head=at_head)
         if choice and not (choice.follows_failure and net.names[picked] == choice.brokers[0]):
             yield Pick(choice, net.names[other], net.names[picked])
-
-
-def picked_addresses(net: BridgedNetwork, numbers: Iterable[int]) -> tuple[RelatedDraft, ...]:
-    """Locate the addresses whose picks the arcs with these numbers need."""
-    arcs = [net.arcs[number] for number in numbers]
-    related = (
-        RelatedDraft(choice.cause.place_in(arc.place), f"this address may lead to `{picked}`")
-        for arc in arcs
-        for choice, _, picked in picks_of(net, arc)
-    )
-    return tuple(dict.fromkeys(related))
 
 
 class PossiblePaths:

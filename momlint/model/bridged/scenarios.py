@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 from momlint.base.components import connected
 from momlint.base.phrasing import joined, phrase
-from momlint.findings import Draft, Place, RelatedDraft, Witness
+from momlint.findings import Place
 from momlint.model.bridged.form import Arc, BridgedNetwork
 from momlint.model.bridged.picks import Way, preferred
 from momlint.model.bridged.subscriptions import Need
@@ -568,26 +568,6 @@ def _combined(kinds: Sequence[Sequence[FailureUnit]], counts: Sequence[int]) -> 
             yield first
         else:
             yield from ((*first, *rest) for rest in _combined(kinds[1:], counts[1:]))
-
-
-def named(draft: Draft, scenario: Scenario) -> Draft:
-    """Return a finding that names the scenario in which it exists."""
-    witness, colour = draft.witness or Witness(), scenario.colour
-    if colour is None:
-        names = scenario.names
-        return replace(
-            draft,
-            message=phrase("after-failure", failed=scenario.words, verb=scenario.verb, message=draft.message),
-            witness=replace(witness, cut=names),
-            data={**draft.data, "failed": names},
-        )
-    return replace(
-        draft,
-        message=phrase("only-in-colour", colour=colour.name, message=draft.message),
-        witness=replace(witness, colour=colour.name),
-        related=(*draft.related, RelatedDraft(colour.place, f"scenario `{colour.name}` is declared here")),
-        data={**draft.data, "colour": colour.name},
-    )
 
 
 @dataclass(frozen=True, slots=True)

@@ -57,7 +57,7 @@ from momlint.solvers.sessions import QUICK_STEPS, GaveUp, SolverLimits, SolverSe
 if TYPE_CHECKING:
     from momlint.model.facts.durability import Durability
     from momlint.model.formulas.syntax import Formula
-    from momlint.prove.interface import EngineChoice
+    from momlint.prove.options import EngineChoice
     from momlint.solvers.bridged.specifications import SpecQuery
 
 #: With ``--engine smt``, the solver also enumerates the paths of a class that has at most this many copies.

@@ -57,7 +57,7 @@ from momlint.model.routed.questions import (
     WrongWitness,
 )
 from momlint.prove.conclusions import ALL_ENTRIES, Keys
-from momlint.prove.interface import EngineChoice
+from momlint.prove.options import EngineChoice
 from momlint.prove.routed.requests import (
     CasesRequest,
     Decide,

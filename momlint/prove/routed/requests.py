@@ -31,7 +31,7 @@ from momlint.model.routed.questions import (
 )
 from momlint.model.routed.tables import for_pairs
 from momlint.model.topology.takeover import Takeovers
-from momlint.prove.interface import EngineChoice
+from momlint.prove.options import EngineChoice
 from momlint.prove.routed.next_hops.routing import with_routes
 
 if TYPE_CHECKING:

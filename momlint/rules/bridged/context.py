@@ -28,18 +28,9 @@ from momlint.base.progress import announce_step
 from momlint.findings import Draft, Place
 from momlint.model.bridged.limits import MOST
 from momlint.model.topology.service_levels import service_levels
-from momlint.prove.conclusions import (
-    Conclusion,
-    Conclusions,
-    CutShort,
-    Disagreement,
-    Keys,
-    Unanswered,
-    Undecided,
-    gaps_among,
-    set_aside,
-)
+from momlint.prove.conclusions import CutShort, Disagreement, Keys, Unanswered, Undecided
 from momlint.prove.interface import Request
+from momlint.rules.conclusions import Conclusion, Conclusions, gaps_among, set_aside
 from momlint.rules.wording import merged_findings
 
 if TYPE_CHECKING:
@@ -187,7 +178,7 @@ class BridgedContext:
     def _for_report(self, draft: Draft) -> Draft:
         """Return a finding that names its clients, and marks the data that a search without reductions might vary."""
         if self.with_clients:
-            from momlint.rules.bridged.deliveries.clients import with_client_names
+            from momlint.rules.bridged.wording import with_client_names
 
             draft = with_client_names(draft, self.with_clients, self.topology)
         if not (self.outcomes.reduction or self.outcomes.classes.merges):

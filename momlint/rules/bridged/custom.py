@@ -37,7 +37,7 @@ from momlint.model.bridged.filters import Tokens, begins
 from momlint.model.bridged.form import BridgedNetwork, net_of
 from momlint.model.bridged.link_filters import PrefixIndex, prefix_of
 from momlint.model.bridged.requirements import Requirement, Subscriber
-from momlint.model.bridged.scenarios import MAX_FAILURES, Scenario, colours_of, named
+from momlint.model.bridged.scenarios import MAX_FAILURES, Scenario, colours_of
 from momlint.model.bridged.subscriptions import Need, overlapping_filter
 from momlint.model.bridged.topic_sets import Constrained, TopicSets, whole
 from momlint.model.custom_rules.records import CustomRule, RuleSelector
@@ -57,12 +57,14 @@ from momlint.prove.bridged.graph.known_faults import Faults
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.prove.bridged.requirements.derived import Ends
 from momlint.prove.bridged.requirements.listing import RequirementList
-from momlint.prove.conclusions import Assumed, Conclusion, Conclusions, Ledger
+from momlint.prove.conclusions import Assumed, Ledger
 from momlint.rules.bridged.context import BridgedContext
 from momlint.rules.bridged.deliveries.never import steps_of, witness_of
 from momlint.rules.bridged.deliveries.requirements import requirement_drafts
 from momlint.rules.bridged.failures.failover import failed_targets, standby_leaks
 from momlint.rules.bridged.failures.scenarios import Failures
+from momlint.rules.bridged.wording import named
+from momlint.rules.conclusions import Conclusion, Conclusions
 
 EVERY_TOPIC = begins(())
 #: The label of the messages that no entry or subscription names.

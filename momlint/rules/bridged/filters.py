@@ -45,8 +45,9 @@ from momlint.model.facts.syntaxes import SYNTAXES
 from momlint.model.topology.foreign_filters import foreign_signs
 from momlint.prove.bridged.filter_usage import FilterUsage
 from momlint.prove.bridged.loops.search import Outcomes
-from momlint.prove.conclusions import ALL_ENTRIES, Conclusion, Conclusions, Gap, Unchecked
+from momlint.prove.conclusions import ALL_ENTRIES, Unchecked
 from momlint.rules.bridged.context import BridgedContext
+from momlint.rules.conclusions import Conclusion, Conclusions, Gap
 
 
 def check_filters(context: BridgedContext) -> Conclusions:

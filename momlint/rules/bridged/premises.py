@@ -27,9 +27,10 @@ from momlint.model.facts.designed_stores import CAPS_MINIMUM_FROM
 from momlint.model.facts.stores import Cluster
 from momlint.model.topology.resolved import Topic, Topology
 from momlint.model.topology.resolved_clients import ClientEnd
-from momlint.prove.conclusions import ALL_ENTRIES, Conclusion, Conclusions, Unchecked, Violated, gaps_among
+from momlint.prove.conclusions import ALL_ENTRIES, Unchecked, Violated
 from momlint.rules.bridged.context import BridgedContext
 from momlint.rules.bridged.deliveries.stage import Deliveries
+from momlint.rules.conclusions import Conclusion, Conclusions, gaps_among
 
 
 def check_premises(context: BridgedContext, deliveries: Deliveries, earlier: Conclusions) -> Conclusions:

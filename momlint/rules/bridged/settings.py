@@ -38,9 +38,10 @@ from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place
 from momlint.findings.settings import Setting, merged_settings
 from momlint.findings.verdict import AssumedDetail, Limit
-from momlint.prove.conclusions import Assumed, Conclusion, Conclusions, Gap, Unchecked, set_aside
+from momlint.prove.conclusions import Assumed, Unchecked
 from momlint.rules.bridged.context import BridgedContext
 from momlint.rules.bridged.deliveries.stage import Deliveries
+from momlint.rules.conclusions import Conclusion, Conclusions, Gap, set_aside
 
 if TYPE_CHECKING:
     from momlint.plan.design import Design

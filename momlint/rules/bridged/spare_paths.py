@@ -12,33 +12,37 @@ matter if the entries survive their failures without it. This stage closes such 
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
+from typing import TypeAlias
 
 from momlint.base.phrasing import phrase
-from momlint.findings import Draft
+from momlint.findings import CheckedRequirement, Draft
 from momlint.model.bridged.form import has_unknown_latency, lacks_latency
 from momlint.model.bridged.scenarios import movable_brokers
 from momlint.model.topology.resolved import Topic
 from momlint.model.topology.takeover import ROLES, targets_of
-from momlint.prove.conclusions import Checked, Conclusion, Conclusions
+from momlint.prove.conclusions import Checked
 from momlint.rules.bridged.context import BridgedContext
 from momlint.rules.bridged.failures.stage import processes_of
-from momlint.rules.bridged.stages import only_requirements
+from momlint.rules.conclusions import Conclusion, Conclusions
 from momlint.rules.failures import MAX_FINDINGS
 
+#: Decides the entries of a changed topology, in normal operation and after failures.
+_Recheck: TypeAlias = Callable[[BridgedContext], Sequence[CheckedRequirement]]
 
-def without_needless_doubts(context: BridgedContext, earlier: Conclusions) -> Conclusions:
+
+def without_needless_doubts(context: BridgedContext, earlier: Conclusions, recheck: _Recheck) -> Conclusions:
     """Return the `earlier` conclusions without those findings. A check that reaches its limit withdraws none."""
     topics, subject = context.topology.topics, phrase("requirement-check")
     withdrawn, further = set(), list[Conclusion]()
     unlocated = [draft for draft in earlier.drafts if draft.code == "MOM511"]
-    if unlocated and context.ask(subject, partial(_are_spare_relays, context, unlocated)) is True:
+    if unlocated and context.ask(subject, partial(_are_spare_relays, context, unlocated, recheck)) is True:
         withdrawn.add("MOM511")
     timed = [topic for topic in topics if topic.has_latency_budget]
     is_unmeasured = any(draft.code == "MOM603" for draft in earlier.drafts)
-    if is_unmeasured and context.ask(subject, partial(_are_measured_links_enough, context, timed)) is True:
+    if is_unmeasured and context.ask(subject, partial(_are_measured_links_enough, context, timed, recheck)) is True:
         withdrawn.add("MOM603")
         # The slowest route was measured as if the unknown latencies were 0.
         further.append(Checked(slowest_ms=max(topic.max_latency_ms or topic.normal_latency_ms or 0 for topic in timed)))
@@ -46,7 +50,7 @@ def without_needless_doubts(context: BridgedContext, earlier: Conclusions) -> Co
     return Conclusions(kept, further)
 
 
-def _are_spare_relays(context: BridgedContext, findings: Sequence[Draft]) -> bool:
+def _are_spare_relays(context: BridgedContext, findings: Sequence[Draft], recheck: _Recheck) -> bool:
     """Return whether the entries hold whichever of some relays fail, together with any tolerated failure."""
     topology, net = context.topology, context.outcomes.net
     places, processes = {draft.place for draft in findings}, processes_of(net)
@@ -58,7 +62,7 @@ def _are_spare_relays(context: BridgedContext, findings: Sequence[Draft]) -> boo
     if any(processes[broker] in relays for broker in _brokers_of_failovers(context)):
         return False
     closed = {arc.link for arc in net.arcs if processes[arc.tail] in relays or processes[arc.head] in relays}
-    return _hold_without(context, closed, topology.topics)
+    return _hold_without(context, closed, topology.topics, recheck)
 
 
 def _brokers_of_failovers(context: BridgedContext) -> Iterator[int]:
@@ -72,7 +76,7 @@ def _brokers_of_failovers(context: BridgedContext) -> Iterator[int]:
         yield from (target for role in ROLES for target in targets_of(topology.takeover, broker, role))
 
 
-def _are_measured_links_enough(context: BridgedContext, timed: Sequence[Topic]) -> bool:
+def _are_measured_links_enough(context: BridgedContext, timed: Sequence[Topic], recheck: _Recheck) -> bool:
     """Return whether the `timed` entries hold over the links with a latency, and no other copy can displace theirs."""
     outcomes, net = context.outcomes, context.outcomes.net
     if net.has_choices or net.has_once or net.has_demand_links:
@@ -82,10 +86,10 @@ def _are_measured_links_enough(context: BridgedContext, timed: Sequence[Topic]) 
     if net.has_deduplication and (may_move or outcomes.reduction is not None or outcomes.racing_origins):
         return False
     closed = {arc.link for arc in net.arcs if lacks_latency(net, arc) or has_unknown_latency(net, arc)}
-    return _hold_without(context, closed, timed)
+    return _hold_without(context, closed, timed, recheck)
 
 
-def _hold_without(context: BridgedContext, closed: Collection[int], topics: Sequence[Topic]) -> bool:
+def _hold_without(context: BridgedContext, closed: Collection[int], topics: Sequence[Topic], recheck: _Recheck) -> bool:
     """Return whether some entries hold in all their scenarios while the `closed` links forward nothing."""
     links = [*context.topology.links]
     if any(links[number].wiring.variants for number in closed):
@@ -94,5 +98,5 @@ def _hold_without(context: BridgedContext, closed: Collection[int], topics: Sequ
         links[number] = replace(links[number], filters=(), choice=None)
     loaded = replace(context.loaded, topology=replace(context.topology, links=tuple(links)))
     keys = {topic.name for topic in topics}
-    entries = (entry for entry in only_requirements(BridgedContext(loaded, context.request)) if entry.topic in keys)
+    entries = (entry for entry in recheck(BridgedContext(loaded, context.request)) if entry.topic in keys)
     return not any(entry.violated or entry.undecided or entry.unchecked for entry in entries)

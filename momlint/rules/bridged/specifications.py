@@ -18,27 +18,36 @@ share of the time limit. Beyond it, the verdict lists them as not covered.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 from functools import partial
 from itertools import chain, islice
 
 from momlint.base.clock import limited
 from momlint.base.errors import TooLarge
 from momlint.base.phrasing import phrase
-from momlint.findings import Draft
+from momlint.findings import Draft, RelatedDraft, Witness
 from momlint.findings.verdict import EngineUse, Limit, Property, add_engine_use
 from momlint.model.bridged.leaves import Leaves
 from momlint.model.formulas.reading import can_check, read_spec, title, unreadable
 from momlint.model.formulas.syntax import TRUE
-from momlint.model.formulas.systems import SpecError, SpecTrue, SpecUndecided
-from momlint.model.topology.resolved import Spec
+from momlint.model.formulas.systems import SpecError, SpecTrace, SpecTrue, SpecUndecided, shortened
+from momlint.model.topology.resolved import Spec, Topic
 from momlint.prove.bridged.confirm import CrossCheck, Engines, Queries
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.prove.bridged.specifications import checking
-from momlint.prove.bridged.specifications.checking import ToleratedSearch, ToleratedViolation
-from momlint.prove.bridged.specifications.paths import PathModel
-from momlint.prove.conclusions import Checked, Conclusion, Conclusions, Unanswered, set_aside
-from momlint.prove.temporal import formula_when_tolerated
+from momlint.prove.bridged.specifications.checking import (
+    SpecViolation,
+    StoppedStoreSearch,
+    ToleratedSearch,
+    ToleratedViolation,
+    is_monotone,
+)
+from momlint.prove.bridged.specifications.paths import CopyStates, PathModel, SpecMessage
+from momlint.prove.conclusions import Checked, Ledger, Unanswered
+from momlint.prove.temporal import formula_when_tolerated, how_to_limit
 from momlint.rules.bridged.context import BridgedContext, NoAnswer
+from momlint.rules.bridged.wording import named
+from momlint.rules.conclusions import Conclusion, Conclusions, set_aside
 from momlint.rules.specifications import unmet_premise
 from momlint.rules.wording import WIDER_SEARCH_SHARE
 
@@ -94,7 +103,7 @@ def _decide(context: BridgedContext, first: PathModel, number: int) -> Iterator[
 
     yield Checked(specifications=1)
     if isinstance(result, checking.SpecViolation):
-        yield checking.finding(model, spec, result)
+        yield finding(model, spec, result)
     else:
         yield from context.collect(subject, _warnings(context, first, spec))
 
@@ -113,7 +122,7 @@ def _warnings(context: BridgedContext, first: PathModel, spec: Spec) -> Iterator
             return
         _count_unconfirmed(context.outcomes, phrase("whether-holds-when-tolerated", title=title(spec)))
         if violations:
-            yield from (checking.finding(model, spec, violation) for model, violation in violations)
+            yield from (finding(model, spec, violation) for model, violation in violations)
             return
     yield from stopped or unmet_premise(spec, partial(_holds, context, first))
 
@@ -122,11 +131,9 @@ def _with_stopped_stores(context: BridgedContext, first: PathModel, spec: Spec) 
     """Yield the finding for a specification that is false while a cluster or topic accepts no write."""
     if all(len(cluster.members) == 1 and cluster.is_size_known for cluster in first.net.topology.clusters):
         return
-    from momlint.prove.bridged.specifications.checking import StoppedStoreSearch
-
     search = StoppedStoreSearch(context.outcomes, first, spec)
     try:
-        drafts = limited(context.seconds * WIDER_SEARCH_SHARE, lambda: [search.first_violation()])
+        drafts = limited(context.seconds * WIDER_SEARCH_SHARE, partial(_stopped_store_findings, search, first, spec))
     except TooLarge:
         drafts = None
     if drafts is None:
@@ -134,7 +141,30 @@ def _with_stopped_stores(context: BridgedContext, first: PathModel, spec: Spec) 
         return
     if search.has_searched:
         _count_unconfirmed(context.outcomes, phrase("whether-holds-when-stopped", title=title(spec)))
-    yield from filter(None, drafts)
+    yield from drafts
+
+
+def _stopped_store_findings(search: StoppedStoreSearch, first: PathModel, spec: Spec) -> list[Draft]:
+    """Return the finding for the first violation, if any. Its help is what a route through that store would get."""
+    found = search.first_violation()
+    if found is None:
+        return []
+    from momlint.rules.bridged.stores.clusters import DesignFindings, StoreFindings, described_store
+
+    draft, held = finding(found.model, spec, found.violation), found.stop.held
+    cluster = first.net.topology.clusters[held.cluster]
+    of_route = (DesignFindings if cluster.is_designed else StoreFindings)(first.net, Ledger())
+    of_route.require(held, found.outages)
+    of_route.add(found.stop, [Topic("", spec.place, (), ())])
+    remedy, store = of_route.drafts()[0], described_store(held.store, cluster)
+    return [
+        replace(
+            draft,
+            label=f"false while {store} accepts no write",
+            help=f"{remedy.help}; or correct the specification",
+            related=(*draft.related, RelatedDraft(remedy.place, f"this decides whether {store} stays writable")),
+        )
+    ]
 
 
 def _count_unconfirmed(outcomes: Outcomes, subject: str) -> None:
@@ -192,3 +222,59 @@ def _tolerated_violations(
         leaves = outcomes.pruner.rim if model.net is outcomes.net else Leaves(model.net)
         search = ToleratedSearch(model, leaves, spec, formula, declared=declared, drops_goals=drops_goals)
         yield from search.violations()
+
+
+def finding(model: PathModel, spec: Spec, violation: SpecViolation) -> Draft:
+    """Return the finding for a violated specification, with the path of one copy."""
+    message, formula, copies, run, home = violation
+    names, topic = model.net.names, message.topic
+    source, scenario = names[home], model.scenarios[message.colour]
+    walk, loop = [int(copies.locations[state]) for state in run.states], run.loop
+    if loop is not None:
+        walk, loop = shortened(walk, loop)
+    constant_variables = {"src": source, "topic": topic}
+    if scenario.colour:
+        constant_variables["colour"] = scenario.colour.name
+    trace = SpecTrace(tuple({**constant_variables, "loc": names[broker]} for broker in walk), loop)
+    closing = [walk[loop]] if loop is not None and loop < len(walk) - 1 else []
+    where = phrase("in-spec-colour", colour=scenario.colour.name) if scenario.colour and scenario.failed else ""
+    # `momlint.deployments.incomplete` reads the reason, to decide which unread input could undo the violation.
+    if is_monotone(formula, rising=False):
+        text = phrase("copy-violates-spec", title=title(spec), topic=topic, source=source, where=where)
+    elif spec.logic == "ctl" and is_monotone(formula, rising=True):
+        text = phrase("no-copy-satisfies-spec", title=title(spec), topic=topic, source=source, where=where)
+    else:
+        text = phrase("copies-violate-spec", title=title(spec), topic=topic, source=source, where=where)
+    draft = Draft(
+        "MOM701",
+        spec.formula_place(),
+        text,
+        label="false" if home == message.source else f"false after the failover to `{names[message.source]}`",
+        help="correct the links or filters (`momlint trace` shows every copy of the message), or the specification"
+        + _about_fallback(message, copies),
+        data={"specification": spec.name or ""},
+        witness=Witness(
+            source=source,
+            walk=tuple(names[broker] for broker in (*walk, *closing)),
+            trace=tuple(trace.lines()),
+            topic=topic,
+        ),
+    )
+    if scenario.colour is None and scenario.failed:
+        when = phrase("when-failed", failed=scenario.words, verb=scenario.verb)
+        text = phrase("spec-false-when-tolerated", fault=text, when=when)
+        help_ = f"{draft.help}; {how_to_limit(model.names, spec)}"
+        return replace(named(draft, scenario), message=text, help=help_, warned=True)
+    return replace(named(draft, scenario), message=text) if scenario.colour else draft
+
+
+def _about_fallback(message: SpecMessage, copies: CopyStates) -> str:
+    """Return a clause for the help if a fallback has taken a copy from a working link. Delivery assumes otherwise."""
+    net = message.net
+    for copy in copies.states:
+        for step, _ in message.sends(copy):
+            group = net.forks.groups.get(step.arc)
+            if group is not None and any(step.arc in arcs for arcs in group.depriving):
+                link = net.topology.links[net.arcs[step.arc].link]
+                return f"; here the fallback `{link.id}` takes the message, which a specification must allow for"
+    return ""

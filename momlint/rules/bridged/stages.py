@@ -39,15 +39,7 @@ from momlint.model.topology.membership import has_members_or_zones
 from momlint.prove.bridged.deliveries.violations import DeliveryVerdict
 from momlint.prove.bridged.failures.levels import level_searches
 from momlint.prove.bridged.failures.survival import Survival
-from momlint.prove.conclusions import (
-    ALL_ENTRIES,
-    Conclusion,
-    Conclusions,
-    Disagreement,
-    Unchecked,
-    Undecided,
-    set_aside,
-)
+from momlint.prove.conclusions import ALL_ENTRIES, Disagreement, Unchecked, Undecided
 from momlint.rules.bridged.context import DISAGREEMENT, BridgedContext, NoAnswer, undecided_by
 from momlint.rules.bridged.deliveries.stage import (
     UNFINISHED,
@@ -69,13 +61,16 @@ from momlint.rules.bridged.durability.stage import (
     losses_in_outages,
     losses_in_restarts,
 )
-from momlint.rules.bridged.failures.stage import check_failures, check_undeclared_loops, failed_failover_targets
+from momlint.rules.bridged.failures.stage import check_failures, failed_failover_targets
+from momlint.rules.bridged.failures.survival import SurvivalFindings
+from momlint.rules.bridged.failures.undeclared_loops import check_undeclared_loops
 from momlint.rules.bridged.filters import check_filters, foreign_wildcards
 from momlint.rules.bridged.loops.stage import check_loops
 from momlint.rules.bridged.premises import check_premises
 from momlint.rules.bridged.proof import Results, left_open
 from momlint.rules.bridged.settings import check_planned_streams, list_settings
 from momlint.rules.bridged.stores.stage import check_stores, search_stores
+from momlint.rules.conclusions import Conclusion, Conclusions, set_aside
 
 
 def only_requirements(context: BridgedContext) -> tuple[CheckedRequirement, ...]:
@@ -100,7 +95,7 @@ def only_requirements(context: BridgedContext) -> tuple[CheckedRequirement, ...]
 
 def _states_in_failures(context: BridgedContext, verdict: DeliveryVerdict | None, earlier: Conclusions) -> Conclusions:
     """Decide the entries in each colour and tolerated failure, without wording any finding."""
-    from momlint.rules.bridged.failures.scenarios import record_tolerated
+    from momlint.prove.bridged.failures.suspects import record_tolerated
 
     ledger = earlier.ledger_for_search()
 
@@ -109,7 +104,7 @@ def _states_in_failures(context: BridgedContext, verdict: DeliveryVerdict | None
             ledger.add([undecided_by(answer, ALL_ENTRIES)])
 
     for _, outcomes, _ in level_searches(context.outcomes, is_listed=verdict is not None):
-        survival = Survival(outcomes, outcomes.pruner, verdict, (), ledger)
+        survival = Survival(outcomes, outcomes.pruner, verdict, ledger=ledger)
         colours = colours_of(outcomes.net) if survival.requirements else ()
         for scenario in colours:
             if scenario.colour is not None and scenario.failed:
@@ -152,8 +147,8 @@ def _undelivered(context: BridgedContext, normal: RequirementSearch, colours: Co
     scenarios = colours_of(outcomes.net) if colours else ()
     for scenario in scenarios:
         if scenario.colour is not None and scenario.colour.name in colours:
-            survival = Survival(outcomes, outcomes.pruner, normal.verdict, drafts)
-            drafts += survival.in_colour(scenario)
+            survival = Survival(outcomes, outcomes.pruner, normal.verdict)
+            drafts += SurvivalFindings(survival, drafts).of_colour(survival.in_colour(scenario))
             yield from survival.ledger.states()
             yield Undecided(phrase("search-too-large"), survival.undecided)
     failing = (colour for colour in topology.colours if colour.has_failures)
@@ -210,7 +205,7 @@ def _without_needless_doubts(context: BridgedContext, earlier: Conclusions) -> C
         return earlier
     from momlint.rules.bridged.spare_paths import without_needless_doubts
 
-    return without_needless_doubts(context, earlier)
+    return without_needless_doubts(context, earlier, only_requirements)
 
 
 def _check_specifications(context: BridgedContext) -> Conclusions:

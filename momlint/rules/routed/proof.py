@@ -39,8 +39,6 @@ from momlint.prove.conclusions import (
     ALL_ENTRIES,
     Assumed,
     Checked,
-    Conclusion,
-    Conclusions,
     EntryState,
     Exempted,
     StageValue,
@@ -50,6 +48,7 @@ from momlint.prove.conclusions import (
 )
 from momlint.prove.routed.confirm import QueryRunner, UndecidedScope
 from momlint.prove.routed.recovery.colours import always_takes_shortest_paths, selects_failures
+from momlint.rules.conclusions import Conclusion, Conclusions
 from momlint.rules.routed import subjects
 from momlint.rules.wording import level_scopes, tolerated_loss
 

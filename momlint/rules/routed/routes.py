@@ -32,12 +32,13 @@ from momlint.model.routed.arcs import with_failures
 from momlint.model.routed.arrays import distinct, without
 from momlint.model.routed.form import NO_ROW
 from momlint.model.routed.tables import hops_towards
-from momlint.prove.conclusions import Conclusion, StageValue
+from momlint.prove.conclusions import StageValue
 from momlint.prove.routed.confirm import QueryRunner
 from momlint.prove.routed.next_hops.costs import longer_entries, walks_through
 from momlint.prove.routed.next_hops.routing import entry
 from momlint.prove.routed.next_hops.routing import walk as follow
 from momlint.prove.routed.tolerance import path_breaking_failures
+from momlint.rules.conclusions import Conclusion
 from momlint.rules.routed import subjects
 from momlint.rules.routed.blame import Columns, RoutingCause
 from momlint.rules.routed.context import CheckContext

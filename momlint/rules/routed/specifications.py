@@ -12,7 +12,6 @@ from momlint.findings.verdict import Limit
 from momlint.model.formulas.reading import can_check, read_spec, title
 from momlint.model.formulas.syntax import TRUE
 from momlint.model.formulas.systems import SpecError, SpecFalse, SpecTrue
-from momlint.prove.conclusions import Conclusion
 from momlint.prove.routed.graph.latency import served_ends
 from momlint.prove.routed.specifications.search import (
     always_holds,
@@ -22,6 +21,7 @@ from momlint.prove.routed.specifications.search import (
     with_routes_read,
 )
 from momlint.prove.temporal import formula_when_tolerated, how_to_limit
+from momlint.rules.conclusions import Conclusion
 from momlint.rules.routed.context import CheckContext
 from momlint.rules.specifications import unmet_premise
 

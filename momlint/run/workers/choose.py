@@ -22,7 +22,7 @@ from momlint.base.cores import available_cores
 from momlint.base.phrasing import counted
 from momlint.base.read_cache import once_per_run
 from momlint.model.units import Unit, file_count, first_file
-from momlint.prove.interface import EngineChoice
+from momlint.prove.options import EngineChoice
 from momlint.run.workers.pool import DEADLINE, ChildSupervisor, Processes, Serial, ShardLimits
 from momlint.run.workers.spark_executor import RemoteTable, ShuffleJob, ShuffleResult
 from momlint.run.workers.spark_session import master_url

@@ -40,7 +40,8 @@ if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.resolved import Topology
     from momlint.plan.recovery.write import Form
-    from momlint.prove.interface import EngineChoice, Request
+    from momlint.prove.interface import Request
+    from momlint.prove.options import EngineChoice
 
 
 #: CPU seconds per destination, colour and broker, with a margin for writing. Single link failures measured 3.7e-9 with

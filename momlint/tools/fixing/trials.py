@@ -57,7 +57,7 @@ if TYPE_CHECKING:
     from momlint.findings.change_records import RoutedChange
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.resolved import Topology
-    from momlint.prove.interface import EngineChoice
+    from momlint.prove.options import EngineChoice
 
 
 T = TypeVar("T")

@@ -11,8 +11,8 @@ import momlint
 from momlint.model.bridged.form import net_of
 from momlint.model.bridged.requirements import requirements_of
 from momlint.prove.bridged.choices import certainty
+from momlint.prove.bridged.deliveries.lone_subscribers import lone_verdicts
 from momlint.prove.bridged.graph import arrivals
-from momlint.rules.bridged.deliveries.lone_subscribers import lone_verdicts
 from momlint.rules.bridged.deliveries.requirements import requirement_drafts
 from tests.prove.bridged.engines import topology_of
 from tests.support.repositories import run, write

@@ -9,23 +9,35 @@ Follows one topic through the filters of the links, to find the names that it ha
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from functools import partial
 from itertools import islice
-from typing import Final
+from typing import Final, NamedTuple
 
 from momlint.findings.verdict import Property, Trusted
 from momlint.model.bridged.filters import Tokens
 from momlint.model.bridged.form import Arc, BridgedNetwork
 from momlint.model.bridged.link_filters import ArcFilter
-from momlint.model.bridged.requirements import Requirement
+from momlint.model.bridged.requirements import Requirement, Subscriber
 from momlint.model.bridged.topic_class import Rewritten
 from momlint.model.bridged.topic_sets import TopicSets, whole
+from momlint.model.facts.inlets import Inlet
+from momlint.model.facts.stores import Location, Store
+from momlint.model.facts.streams import Exposure
+from momlint.model.topology.resolved import QueueSubscriber
 from momlint.model.topology.resolved_clients import ClientEnd
 from momlint.prove.bridged.confirm import ArrivalClaim, CrossCheck
 from momlint.prove.bridged.deliveries.routes import MAX_CONFIRMED, SolverShare
 from momlint.prove.bridged.deliveries.violations import MAX_EXAMPLES, DeliveryVerdict, Trip, subset_of
-from momlint.prove.bridged.graph.arrivals import FewestLinkPaths, Followed, bit_set, members_of, origins_at
+from momlint.prove.bridged.graph.arrivals import (
+    FewestLinkPaths,
+    Followed,
+    Follower,
+    bit_set,
+    members_of,
+    origins_at,
+    with_demand,
+)
 
 #: The largest number of pairs of a broker and a name that one search visits.
 _MAX_STATES: Final = 20_000
@@ -199,3 +211,30 @@ def names_on_arrival(net: BridgedNetwork, sets: TopicSets, topic: Tokens, source
 
 def _matches(sets: TopicSets, entry: ArcFilter, topic: Tokens) -> bool:
     return entry.pattern is None or sets.matches(whole(entry.pattern), topic)
+
+
+class _Opening(NamedTuple):
+    """The setting at `location` that lets the deliveries of a stream reach a `broker`."""
+
+    broker: int
+    store: Store
+    exposure: Exposure
+    location: Location
+
+
+def _reached(net: BridgedNetwork, requirement: Requirement, openings: Sequence[_Opening]) -> list[_Opening]:
+    """Return the openings whose consumers get a message of a requirement."""
+    if not openings:
+        return []
+    subscribers = []
+    for _, store, exposure, _ in openings:
+        node, place = net.numbers[store.node], requirement.topic.place
+        inlet = Inlet(store.node, tuple((subject, False) for subject in exposure.subjects), "nats")
+        subscribers.append(Subscriber(node, place, QueueSubscriber(place, node, store.name, node, inlet)))
+    probe = requirement._replace(subscribers=tuple(subscribers), never=(), readers=())
+    positions = set()
+    for followed in Follower(with_demand(net, [probe]), [probe]).follow(probe):
+        for position, spots in followed.accepted.items():
+            if origins_at(followed.arrivals.spots, spots):
+                positions.add(position)
+    return [openings[position] for position in sorted(positions)]

@@ -18,7 +18,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence, Set
 from dataclasses import replace
 from itertools import islice
-from typing import NamedTuple
+from typing import NamedTuple, TypeAlias
 
 from momlint.base.errors import TooLarge
 from momlint.model.bridged.families import Channel, broker_channels, cyclic_channels, renames, topic_channels
@@ -35,7 +35,6 @@ from momlint.prove.bridged.graph.subscribers import endless_entries, refused_exa
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.prove.bridged.loops.shards import AnalysedClass
 from momlint.prove.bridged.reductions.regions import Reduction
-from momlint.rules.bridged.loops.advice import Paths
 
 #: A change is tried on at most this many of the affected topic classes.
 MAX_CLASSES = 40
@@ -43,6 +42,10 @@ MAX_CLASSES = 40
 _MAX_TRIED = 60
 #: Search budgets in message states: for all findings, and for one change to one topic class.
 _MAX_STATES, _MAX_AT_ONCE = 60_000, 5_000
+
+
+#: The paths that show a fault: one cycle, or the paths of two copies.
+Paths: TypeAlias = Sequence[Sequence[Step]]
 
 
 def connections_of(net: BridgedNetwork, steps: Iterable[Step]) -> list[str]:

@@ -72,7 +72,7 @@ from momlint.solvers.sessions import QUICK_RLIMIT
 if TYPE_CHECKING:
     from momlint.findings.shown_faults import ShownFaults
     from momlint.model.topology.load import LoadedTopology
-    from momlint.prove.interface import Acceptance, EngineChoice
+    from momlint.prove.options import Acceptance, EngineChoice
 
 
 __all__ = ["AnalysedClass", "Outcomes"]

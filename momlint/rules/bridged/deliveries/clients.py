@@ -5,11 +5,11 @@ Reports a required client whose link loses messages, and names the clients in th
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator
 from dataclasses import replace
 
-from momlint.base.phrasing import listed, phrase
-from momlint.findings import Affected, Draft, Place, RelatedDraft
+from momlint.base.phrasing import phrase
+from momlint.findings import Affected, Draft, RelatedDraft
 from momlint.findings.verdict import Condition, RequiredClient, Standing
 from momlint.model.bridged.clients import ClientNames, Naming
 from momlint.model.facts.client_options import NEEDED_OPTIONS
@@ -20,9 +20,6 @@ from momlint.prove.bridged.deliveries.violations import StoppedClient
 
 #: What a cluster assumes of all publishers. The link of a client has its own options for that.
 _OF_PUBLISHERS = frozenset({"acks-all", "persistent-messages"})
-
-#: The number of clients that a finding locates.
-_MAX_RELATED = 5
 
 
 def required_clients(topic: Topic, topology: Topology, names: ClientNames) -> tuple[RequiredClient, ...]:
@@ -148,30 +145,3 @@ def with_refusal(draft: Draft, refusal: StoppedClient) -> Draft:
     _, end, fault = refusal
     cause = RelatedDraft(end.place.at_setting(fault.location), f"the client `{end.name}` {fault.why}")
     return replace(draft, help=fault.help, related=(cause, *draft.related))
-
-
-def with_client_names(draft: Draft, topics: Mapping[str, Topic], topology: Topology) -> Draft:
-    """Add to a finding about a route between two brokers the clients that it separates."""
-    witness = draft.witness
-    # The finding must have a route and a requirement, and must not name a client already.
-    if witness is None or draft.affected is None or "client" in draft.data or not draft.affected.topics:
-        return draft
-    topic = topics.get(draft.affected.topics[0])
-    if not topic:
-        return draft
-    brokers = {"publishers": witness.source, "subscribers": witness.destination}
-    placed = (pick for end in topic.clients for pick in (end, *end.picks()))
-    ends = [end for end in placed if brokers.get(end.role) == topology.brokers[end.broker].id]
-    if not ends:
-        return draft
-    names = [*dict.fromkeys(end.name for end in ends)]
-    noun = "client" if len(names) == 1 else "clients"
-    verbs = {"publishers": "publishes", "subscribers": "subscribes"}
-    labels: dict[Place, str] = {end.place: f"the client `{end.name}` {verbs[end.role]} here" for end in ends}
-    labels.pop(draft.place, None)
-    related = [
-        *(other for other in draft.related if other.place not in labels),
-        *(RelatedDraft(place, label) for place, label in [*labels.items()][:_MAX_RELATED]),
-    ]
-    message = phrase("affects-clients", message=draft.message, noun=noun, clients=listed(names))
-    return replace(draft, message=message, related=tuple(related), data={**draft.data, "clients": tuple(names)})

@@ -25,27 +25,26 @@ from collections.abc import Container, Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property
 from itertools import islice
-from typing import NamedTuple, TypeAlias
+from typing import TypeAlias
 
 from momlint.base.phrasing import listed, phrase
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
 from momlint.model.bridged.filters import Tokens
 from momlint.model.bridged.form import BridgedNetwork
 from momlint.model.bridged.link_filters import PrefixIndex, prefix_of
-from momlint.model.bridged.picks import picked_addresses
-from momlint.model.bridged.requirements import Requirement, Subscriber, requirements_of
+from momlint.model.bridged.requirements import Requirement, requirements_of
 from momlint.model.bridged.topic_class import Step
 from momlint.model.bridged.topic_sets import Constrained, TopicSets, whole
 from momlint.model.facts.forwarding import kind_of, takes_key
-from momlint.model.facts.inlets import Inlet
-from momlint.model.facts.stores import Location, Store
-from momlint.model.facts.streams import Exposure
+from momlint.model.facts.stores import Location
 from momlint.model.topology.bans import only_forbids
-from momlint.model.topology.resolved import UNLISTED, QueueSubscriber, Topic
+from momlint.model.topology.resolved import UNLISTED, Topic
+from momlint.prove.bridged.deliveries.never import _Opening, _reached
 from momlint.prove.bridged.deliveries.violations import DeliveryVerdict, Lost, Trip
-from momlint.prove.bridged.graph.arrivals import Follower, bit_set, members_of, origins_at, with_demand
+from momlint.prove.bridged.graph.arrivals import bit_set, members_of
 from momlint.prove.bridged.graph.scope import FilterIndex
 from momlint.prove.conclusions import Violated
+from momlint.rules.bridged.wording import picked_addresses
 
 #: The search for needed links follows this many entries for each leak, and this many publishers of each entry.
 _MAX_ENTRIES, _MAX_PUBLISHERS = 4, 3
@@ -350,15 +349,6 @@ def _contradiction(net: BridgedNetwork, loss: Lost, ban: Topic, source: int, bar
     )
 
 
-class _Opening(NamedTuple):
-    """The setting at `location` that lets the deliveries of a stream reach a `broker`."""
-
-    broker: int
-    store: Store
-    exposure: Exposure
-    location: Location
-
-
 def stream_leaks(net: BridgedNetwork, requirements: Sequence[Requirement]) -> Iterator[Draft | Violated]:
     """Yield one finding for each setting, with the entries that it violates. Raises `TooLarge`."""
     openings: dict[int, list[_Opening]] = defaultdict(list)
@@ -376,24 +366,6 @@ def stream_leaks(net: BridgedNetwork, requirements: Sequence[Requirement]) -> It
         keys = tuple(dict.fromkeys(requirement.topic.name for requirement, _ in found))
         yield Violated("MOM819", keys)
         yield _draft(net, *found[0], keys)
-
-
-def _reached(net: BridgedNetwork, requirement: Requirement, openings: Sequence[_Opening]) -> list[_Opening]:
-    """Return the openings whose consumers get a message of a requirement."""
-    if not openings:
-        return []
-    subscribers = []
-    for _, store, exposure, _ in openings:
-        node, place = net.numbers[store.node], requirement.topic.place
-        inlet = Inlet(store.node, tuple((subject, False) for subject in exposure.subjects), "nats")
-        subscribers.append(Subscriber(node, place, QueueSubscriber(place, node, store.name, node, inlet)))
-    probe = requirement._replace(subscribers=tuple(subscribers), never=(), readers=())
-    positions = set()
-    for followed in Follower(with_demand(net, [probe]), [probe]).follow(probe):
-        for position, spots in followed.accepted.items():
-            if origins_at(followed.arrivals.spots, spots):
-                positions.add(position)
-    return [openings[position] for position in sorted(positions)]
 
 
 def _draft(net: BridgedNetwork, requirement: Requirement, opening: _Opening, keys: tuple[str, ...]) -> Draft:

@@ -34,8 +34,6 @@ from momlint.model.bridged.form import (
     time_limit,
     written_time,
 )
-from momlint.model.bridged.limits import within_limit
-from momlint.model.bridged.picks import picked_addresses
 from momlint.model.bridged.requirements import Requirement, queue_filters, unchanged
 from momlint.model.bridged.scenarios import Scenario, colours_of, tolerance_of, tolerated
 from momlint.model.bridged.subscriptions import Need
@@ -61,7 +59,9 @@ from momlint.rules.bridged.deliveries.never import (
     without_contradictions,
     witness_of,
 )
-from momlint.rules.bridged.deliveries.obstacles import AlikeCauses, DeliveryChange, RepairSearch, unread_name
+from momlint.rules.bridged.deliveries.obstacles import AlikeCauses, DeliveryChange, RepairSearch
+from momlint.rules.bridged.deliveries.undelivered import unread_name
+from momlint.rules.bridged.wording import picked_addresses, within_limit
 from momlint.rules.failures import unmeasured_budgets
 
 #: All scenarios are measured if their number, times the arcs and the requirements with a budget, is at most this.

@@ -57,8 +57,6 @@ from momlint.prove.conclusions import (
     ALL_ENTRIES,
     Assumed,
     Checked,
-    Conclusion,
-    Conclusions,
     Disagreement,
     EntryClients,
     EntryState,
@@ -74,6 +72,7 @@ from momlint.rules.bridged.context import BridgedContext, hints
 from momlint.rules.bridged.deliveries import undelivered
 from momlint.rules.bridged.deliveries.requirements import requirement_drafts
 from momlint.rules.bridged.deliveries.undelivered import unreceived_publications
+from momlint.rules.conclusions import Conclusion, Conclusions
 
 if TYPE_CHECKING:
     from momlint.prove.bridged.failures.levels import LevelSearch
@@ -264,7 +263,7 @@ def search_requirements(context: BridgedContext) -> RequirementSearch:
     def search() -> Iterator[Conclusion]:
         outcomes, too_large = context.outcomes, phrase("search-too-large")
         yield from _listing(context)
-        survival = Survival(outcomes, outcomes.pruner, DeliveryVerdict(outcomes.net), ())
+        survival = Survival(outcomes, outcomes.pruner, DeliveryVerdict(outcomes.net))
         verdict = survival.normally(into=so_far)
         yield from survival.ledger.states()
         yield from (Unanswered(phrase("requirement-key-check", key=key), too_large) for key in survival.undecided)

@@ -16,33 +16,42 @@ Reports the entries of ``publications`` whose messages reach no subscription (MO
 
 from __future__ import annotations
 
+import json
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from itertools import islice
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.base.errors import TooLarge
 from momlint.base.phrasing import counted, joined, phrase
+from momlint.base.regex import expression_in
 from momlint.base.regex.syntax import Malformed, Unsupported
 from momlint.base.spelling import WORD, is_slip
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
 from momlint.findings.routes import BlockingLink, FilterRule, RoutePart, RouteSet
-from momlint.model.bridged.filters import Language, Tokens
+from momlint.model.bridged.filters import Language, Tokens, exactly
 from momlint.model.bridged.form import BridgedNetwork
-from momlint.model.bridged.limits import within_limit
 from momlint.model.bridged.link_filters import prefix_of
+from momlint.model.bridged.requirements import Subscriber, unchanged
 from momlint.model.bridged.subscriptions import Need
 from momlint.model.bridged.topic_sets import Constrained, Constraint, TopicSets, whole
 from momlint.model.facts.forwarding import takes_key
 from momlint.model.facts.syntaxes import Syntax
 from momlint.model.topology.covering import covers, is_filter, overlap
+from momlint.prove.bridged.deliveries.never import names_on_arrival
 from momlint.prove.bridged.deliveries.subscriptions import UndeliveredMessage
 from momlint.prove.bridged.deliveries.violations import Lost
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.prove.bridged.loops.shards import AnalysedClass
 from momlint.rules.bridged.deliveries.never import with_forbidden_subscriber
 from momlint.rules.bridged.deliveries.obstacles import DeliveryChange
+from momlint.rules.bridged.wording import within_limit
+
+if TYPE_CHECKING:
+    from momlint.model.bridged.scenarios import Scenario
+    from momlint.model.topology.resolved import Topic
+
 
 #: The maximum number of related locations of one finding.
 _MAX_RELATED = 5
@@ -598,3 +607,55 @@ class _Listeners:
                 if any(outcomes.arrives(analysed, need) for need in outcomes.net.wanted_at.get(broker, ())):
                     return True
         return False
+
+
+class UnreadName(NamedTuple):
+    """The `name` that a topic has on arrival, and the filter that the subscribers `read` instead."""
+
+    name: str
+    read: str
+    #: The line that states the filter.
+    stated: RelatedDraft
+    advice: str
+
+
+def unread_name(net: BridgedNetwork, loss: Lost, source: int) -> UnreadName | None:
+    """Return the name of a lost message from `source`, or None if the loss may have another cause."""
+    requirement = loss.requirement
+    broker = loss.subscriber.broker
+    if not loss.subscriber.is_broker or requirement.subscription is not None:
+        return None
+    sets = TopicSets(net.language)
+    names = names_on_arrival(net, sets, loss.topic, source, broker)
+    required = requirement.arriving(net, broker) or exactly(unchanged(net, loss.topic, source, broker))
+    if not names or any(sets.matches(whole(required), name) for name in names):
+        return None
+    topic = requirement.topic
+    name = net.language.text(names[0])
+    read = topic.arrives_as or topic.filter
+    place = topic.arrives_as_place if topic.arrives_as else topic.place.key
+    if net.topology.syntax_facts.has_mirrors and name.endswith(net.language.text(loss.topic)):
+        advice = mirrored_names_advice(topic)
+    else:
+        advice = f"let the subscribers also read `{name}`, and give `arrives_as` a filter that matches both names"
+    return UnreadName(name, read, RelatedDraft(place, f"the subscribers read only `{read}`"), advice)
+
+
+def name_after_failover(
+    scenario: Scenario, lost: Sequence[Lost], key: str, source: int, subscriber: Subscriber
+) -> UnreadName | None:
+    """Return the `unread_name` of a route among the `lost` ones, if a failover has moved one of its ends."""
+    moved = scenario.moved
+    if source not in moved.publishers.values() and subscriber.broker not in moved.subscribers.values():
+        return None
+    for loss in lost:
+        if loss.requirement.topic.name == key and loss.subscriber == subscriber and loss.publishers >> source & 1:
+            return unread_name(scenario.working, loss, source)
+    return None
+
+
+def mirrored_names_advice(topic: Topic) -> str:
+    """Advise the filter that matches a Kafka topic with and without the prefixes that MirrorMaker adds."""
+    expression = expression_in(topic.filter)
+    pattern = "*" + topic.filter.lstrip("*") if expression is None else f"/.*({expression})/"
+    return f"set `arrives_as: {json.dumps(pattern)}`, and subscribe the consumers to that pattern"

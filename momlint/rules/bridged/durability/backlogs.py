@@ -45,7 +45,6 @@ from momlint.prove.bridged.stores.routes import RouteEnds, RouteFinder
 from momlint.prove.conclusions import (
     Assumed,
     Checked,
-    Conclusion,
     EntryState,
     SizeLimit,
     Unanswered,
@@ -60,6 +59,7 @@ from momlint.rules.bridged.durability.overflows import (
     SubscriberLimits,
     subscriber_draft,
 )
+from momlint.rules.conclusions import Conclusion
 
 
 def start_overflows(context: BridgedContext, standby_routes: Sequence[RequirementGroup]) -> Overflows:

@@ -31,20 +31,11 @@ from momlint.base.phrasing import phrase
 from momlint.findings import Draft
 from momlint.findings.verdict import Limit
 from momlint.prove.bridged.deliveries.violations import DeliveryVerdict
-from momlint.prove.conclusions import (
-    Assumed,
-    Checked,
-    Conclusion,
-    Conclusions,
-    StageValue,
-    Unchecked,
-    Violated,
-    gaps_among,
-    set_aside,
-)
+from momlint.prove.conclusions import Assumed, Checked, StageValue, Unchecked, Violated
 from momlint.rules.bridged.context import BridgedContext
 from momlint.rules.bridged.deliveries.stage import Deliveries
 from momlint.rules.bridged.loops.stage import Loops
+from momlint.rules.conclusions import Conclusion, Conclusions, gaps_among, set_aside
 
 if TYPE_CHECKING:
     from momlint.model.bridged.requirements import Requirement
@@ -169,6 +160,7 @@ def losses_in_outages(
     """Yield the links that lose durable messages while they are down. One that may lose them is a gap."""
     from momlint.prove.bridged.durability.outages import check_link_outages
     from momlint.rules.bridged.durability.acknowledged import missing_streams
+    from momlint.rules.bridged.durability.outages import outage_findings
 
     net, durable, cross_check = context.outcomes.net, context.outcomes.listed.durable, context.outcomes.cross_check
     overflows = None
@@ -187,7 +179,7 @@ def losses_in_outages(
         yield from outages.states
         yield Checked(durable_routes=outages.routes)
         yield Assumed(group.conditions(outages.assumed))
-        drafts += outages.drafts
+        drafts += outage_findings(outages)
         stranded += yield from set_aside(Draft, _stranded_backlogs(context, group, configured, overflows))
         if context.has_scenarios and not (drafts or stranded):
             omitted.append(_omitted_in_failures(context, group, configured))
@@ -214,13 +206,14 @@ def _stranded_backlogs(
     overflows: Overflows | None,
 ) -> Iterator[Conclusion]:
     """Yield the backlogs that a link sends to a standby, from which they do not reach their subscribers."""
-    from momlint.rules.bridged.durability.standbys import backlog_moves
+    from momlint.prove.bridged.durability.failover import backlog_moves
+    from momlint.rules.bridged.durability.standbys import stranded_backlog_finding
 
     has_moves = False
     for move in backlog_moves(group.net, group.requirements, configured, context.outcomes.cross_check, overflows):
         has_moves = True
         yield Violated("MOM820", move.stranded_keys)
-        yield from move.drafts
+        yield from (stranded_backlog_finding(group.net, backlog) for backlog in move.examples)
     if has_moves:
         yield Assumed(group.conditions({"standby-backlog"}))
 
@@ -261,8 +254,9 @@ def _with_lossy_settings(context: BridgedContext, drafts: list[Draft]) -> Iterat
     if not (context.topology.clusters or any(link.backlogs for link in context.topology.links)):
         yield from drafts
         return
+    from momlint.prove.bridged.durability.lossy_stores import Loss, LossyStores
     from momlint.prove.bridged.stores.routes import RouteFinder
-    from momlint.rules.bridged.durability.acknowledged import Loss, LossyStores, draft_of
+    from momlint.rules.bridged.durability.acknowledged import draft_of
 
     finder, has_files = RouteFinder(context.outcomes.net), context.loaded.configuration is not None
     stores = LossyStores(finder, context.loaded.link_durability() if has_files else None)
@@ -292,7 +286,8 @@ def losses_in_restarts(context: BridgedContext, outages: Conclusions) -> Conclus
 
     A backlog that the `outages` lose already gets no second finding.
     """
-    from momlint.rules.bridged.durability.restarts import check_restarts
+    from momlint.prove.bridged.durability.restarts import check_restarts
+    from momlint.rules.bridged.durability.restarts import restart_findings
 
     ledger, keys = outages.ledger_for_search(), set(context.restarting_keys)
 
@@ -300,11 +295,11 @@ def losses_in_restarts(context: BridgedContext, outages: Conclusions) -> Conclus
         durable = [requirement for requirement in context.outcomes.listed.durable if requirement.entry in keys]
         drafts: list[Draft] = []
         for group, configured in _groups(context, durable):
-            found, assumed = check_restarts(
+            result = check_restarts(
                 group.net, group.requirements, keys, configured, context.outcomes.cross_check, ledger
             )
-            drafts += (draft for draft in found if draft not in drafts)
-            yield Assumed(group.conditions(assumed))
+            drafts += (draft for draft in restart_findings(result) if draft not in drafts)
+            yield Assumed(group.conditions(result.assumes))
         yield from gaps_among(drafts)
         yield from drafts
 

@@ -20,58 +20,40 @@ MOM205: reports the items of ``failures.unprotected`` that exempt no route.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from functools import cached_property, lru_cache
+from functools import cached_property
 from typing import TypeAlias
 
-from momlint.base.errors import TooLarge
 from momlint.base.phrasing import fields_of, phrase, reason_of
 from momlint.findings import Affected, Draft, Witness
 from momlint.model.bridged.form import BridgedNetwork
-from momlint.model.bridged.requirements import Binding, Requirement, Subscriber, requirements_of
+from momlint.model.bridged.requirements import Requirement, Subscriber
 from momlint.model.bridged.scenarios import (
-    MAX_FAILURES,
     Scenario,
-    changing_network,
-    elements,
-    failover_targets_of,
-    is_tolerated,
-    may_fail,
-    split_nodes,
-    tolerance_of,
-    tolerated,
 )
-from momlint.model.bridged.stores import has_topic_stores
-from momlint.model.topology.resolved import Tolerate
 from momlint.model.topology.service_levels import has_service_levels
-from momlint.model.topology.takeover import ROLES
 from momlint.prove.bridged.deliveries.violations import DeliveryVerdict, route_sets
 from momlint.prove.bridged.failures.exemptions import (
-    Exempt,
-    RequiredPublishers,
-    RouteGroup,
-    ScenarioExemptions,
-    cut_routes,
-    exempt_when_tolerated,
-    named_when_tolerated,
+    idle_unprotected,
 )
-from momlint.prove.bridged.failures.single_failures import Loss, NormalDeliveries, Shortcuts, loss_of
+from momlint.prove.bridged.failures.single_failures import (
+    Loss,
+    SingleFailure,
+    single_points_of_failure,
+)
 from momlint.prove.bridged.graph.arrivals import bit_set, members_of
-from momlint.prove.bridged.graph.coverage import Deliveries
 from momlint.prove.bridged.loops.search import Outcomes
-from momlint.prove.conclusions import Ledger
-from momlint.prove.exemptions import core_cut, idle_entry, separate_entries, with_uplink_advice
 from momlint.rules.bridged.deliveries.clients import with_refusal
-from momlint.rules.bridged.deliveries.obstacles import UnreadName, name_after_failover
-from momlint.rules.bridged.failures.failover import has_failed_targets, lost_clients
-from momlint.rules.failures import cut_colour, empty_colour, empty_tolerance, exempting_tolerance
+from momlint.rules.bridged.deliveries.undelivered import UnreadName, name_after_failover
+from momlint.rules.failures import (
+    core_cut,
+    idle_entry,
+    with_uplink_advice,
+)
 
 #: The publishers of some routes, by the key of the requirement and the subscriber.
 _Routes: TypeAlias = dict[tuple[str, Subscriber], int]
-
-#: The search for idle items visits at most this many brokers and arcs.
-_MAX_WORK = 300_000
 
 
 class LostRoutes:
@@ -276,267 +258,31 @@ def _isolated_ends(scenario: Scenario, source: int, dest: int) -> list[int]:
     return [end for end in has_link if not has_link[end]]
 
 
-def single_points(outcomes: Outcomes, normal: DeliveryVerdict) -> Iterator[Draft]:
-    """Yield MOM501, given the verdict of `normal` operation. Raises `TooLarge` if there are too many failures."""
-    net = outcomes.net
-    cases = (net.topology.tolerate or Tolerate()).cases
-    deliveries = NormalDeliveries(net, _advised(outcomes), normal)
-    if not any(deliveries.sources.values()):
-        return
-    if not outcomes.whole:
-        raise TooLarge
-    singles = [Scenario(net, (unit,)) for unit in elements(net) if unit.size == 1 and not may_fail(unit, cases)]
-    shortcuts = Shortcuts(outcomes, deliveries)
-    if sum(not shortcuts.is_cheap(scenario) for scenario in singles) > MAX_FAILURES:
-        raise TooLarge
-    for scenario in map(replace, singles):  # The copy caches the topology, which is then freed.
-        counted = _unless_unprotected(scenario)
-        is_decided = shortcuts.decides(scenario)
-        lost = shortcuts.loss(scenario, counted) if is_decided else None
-        if not is_decided or (lost is not None and shortcuts.may_have_other_topics(scenario)):
-            interrupted = deliveries.interrupted(scenario, at_most=lost)
-            lost = loss_of((interrupted if counted is None else counted(interrupted)).items())
-        if lost is not None:
-            yield loss_finding("MOM501", scenario, lost)
-
-
-def _advised(outcomes: Outcomes) -> list[Requirement]:
-    """Return the deliveries that get advice. A file with richer entries of ``topics`` states its own failures."""
-    topology = outcomes.net.topology
-    is_plain = all(topic.is_plain and not topic.allows_duplicates for topic in topology.topics)
-    # The servers of a pool are interchangeable only in the failures that the file declares.
-    has_choices = topology.has_choices or any(
-        link.address_choices for link in topology.links_without_pools or topology.links
-    )
-    advises_entries = is_plain and not (topology.partial_topics or has_choices)
-    advised = []
-    for entry in outcomes.listed.required:
-        # An external broker may have links that the file does not show.
-        publishers = tuple(broker for broker in entry.publishers if not topology.brokers[broker].external)
-        if publishers and (entry.subscription is not None or advises_entries):
-            advised.append(entry if publishers == entry.publishers else entry._replace(publishers=publishers))
-    return advised
-
-
-def interrupted_deliveries(deliveries: NormalDeliveries, scenario: Scenario) -> list[tuple[int, int]]:
-    """Return the publishing broker and the subscription of each delivery that a failure stops. Raises `TooLarge`."""
-    lost = deliveries.interrupted(scenario)
-    return sorted((source, number) for number, sources in lost.items() for source in members_of(sources))
-
-
-def _unless_unprotected(scenario: Scenario) -> Callable[[Deliveries], Deliveries] | None:
-    """Return a function that removes the lost deliveries which have an unprotected end and no chain of links."""
-    if not scenario.normal.topology.unprotected:
-        return None
-    exemptions, wanted = ScenarioExemptions(scenario), scenario.normal.wanted
-
-    def counted(lost: Deliveries) -> Deliveries:
-        return {
-            number: sources & ~exemptions.cut_off(sources, wanted[number].broker) for number, sources in lost.items()
-        }
-
-    return counted
-
-
-class RouteCensus:
-    """The routes of some `requirements`, and those of the subscriptions."""
-
-    def __init__(self, outcomes: Outcomes, requirements: Sequence[Requirement]) -> None:
-        self._outcomes = outcomes
-        self._net = outcomes.net
-        self._requirements = requirements
-
-    @cached_property
-    def all_routes(self) -> list[RouteGroup]:
-        """Return the routes of the entries of ``topics``, and then those of the subscriptions."""
-        return [*self.entry_routes, *self.subscription_routes]
-
-    @cached_property
-    def entry_routes(self) -> list[RouteGroup]:
-        """Return the routes of the entries of ``topics``."""
-        publisher_set = lru_cache(maxsize=1)(bit_set)  # consecutive entries often have the same publishers
-        routes = []
-        topics = [topic for topic in self._net.topology.topics if self._outcomes.has_entry(topic.name)]
-        for topic, _, subscribers, *_ in requirements_of(self._net, topics):
-            routes.append(RouteGroup(topic.name, publisher_set(tuple(topic.named_publishers)), subscribers))
-            for client in topic.clients_in("publishers"):
-                routes.append(RouteGroup(topic.name, 1 << client.broker, subscribers, from_client=True))
-        return routes
-
-    @cached_property
-    def subscription_routes(self) -> list[RouteGroup]:
-        """Return the routes from the publishers that no entry lists for a subscription.
-
-        A subscription without such a publisher counts as one local route, unless it is a binding or part of an entry.
-        """
-        net, sources, split = self._net, self._outcomes.listed.sources, split_nodes(self._net)
-        routes = []
-        for number, need in enumerate(net.wanted):
-            if not self._outcomes.has_entry(need.entry):
-                continue
-            local = 1 << need.broker
-            publishers = sources.get(number, 0) & (-1 if need.broker in split else ~local)
-            if publishers or not (need.local or need.required):
-                subscriber = (Binding if need.local else Subscriber)(need.broker, need.place)
-                routes.append(RouteGroup(number, publishers or local, (subscriber,)))
-        return routes
-
-    def colour_findings(self, scenario: Scenario, exemptions: ScenarioExemptions, exempt: Exempt) -> list[Draft]:
-        """Return MOM503 if a colour leaves no route, and MOM506 if it cuts some."""
-        colour = scenario.colour
-        if colour is None:
-            return []
-        drafts = []
-        if self._leaves_no_route(exempt) and self._local_clusters <= scenario.down:
-            stranded = exemptions.stranded_ends(self.all_routes)
-            if not has_failed_targets(self._net.topology, colour, stranded):
-                drafts.append(empty_colour(colour, stranded))
-        # MOM502 or MOM510 reports a tolerated failure that cuts a route.
-        if exempt.cut and not is_tolerated(scenario):
-            cuts = cut_routes(scenario, exempt, self._normal_exemptions)
-            if cuts:
-                drafts.append(cut_colour(colour, cuts))
-        return drafts
-
-    def _leaves_no_route(self, exempt: Exempt) -> bool:
-        """Return whether a colour exempts every route, although some have links in normal operation."""
-        count = exempt.routes.total()
-        if not count or count < self._route_count:
-            return False
-        return self._normal_exemptions.count(self.all_routes).routes.total() < count
-
-    def count_tolerated(self, routes: Sequence[RouteGroup], ledger: Ledger) -> list[Draft]:
-        """Record the `routes` that tolerated failures exempt. Return MOM503 if none is left. Raises `TooLarge`."""
-        topology = self._net.topology
-        tolerance = tolerance_of(self._net)
-        is_empty = False
-        if tolerance.stops_brokers:
-            exempt = exempt_when_tolerated(routes, tolerance)
-            ledger.exempt.update(exempt)
-            if exempt.total():
-                ledger.name_exempt(named_when_tolerated(self._net, routes, tolerance))
-            is_empty = 0 < exempt.total() == tolerance.failures * sum(part.size for part in routes)
-        if not (is_empty or self._cuts_off_every_route()) or lost_clients(topology, self._requirements):
-            return []
-        if any(tolerance.exempting(cluster, cluster) < tolerance.failures for cluster in self._local_clusters):
-            return []
-        return [empty_tolerance(topology) if is_empty else exempting_tolerance(topology)]
-
-    def _cuts_off_every_route(self) -> bool:
-        """Return whether each tolerated failure stops an end of every route, or cuts an unprotected end off."""
-        topology = self._net.topology
-        # The failure of a member of a cluster leaves the routes in place.
-        if not topology.unprotected or topology.clusters or self._net.publishes_anything:
-            return False
-        if not self._has_required_route(Scenario(self._net, ())):
-            return False
-        has_failures = False
-        for scenario in changing_network(self._net):
-            has_failures = True
-            if self._has_required_route(scenario):
-                return False
-        return has_failures
-
-    def _has_required_route(self, scenario: Scenario) -> bool:
-        """Return whether a scenario requires a delivery, other than one that begins and ends at its home broker."""
-        connected = RequiredPublishers(scenario, self._requirements)
-        for requirement in self._requirements:
-            moved = requirement.moved(scenario.moved)
-            publishers = bit_set(set(moved.publishers))
-            for subscriber in moved.subscribers:
-                required = publishers & connected(requirement.topic.name, subscriber.broker)
-                if not scenario.moved.has_takeover:
-                    required &= ~(1 << subscriber.broker)
-                if required:
-                    return True
-        return False
-
-    @cached_property
-    def _normal_exemptions(self) -> ScenarioExemptions:
-        return ScenarioExemptions(Scenario(self._net, ()))
-
-    @cached_property
-    def _local_clusters(self) -> set[int]:
-        """Return the clusters with both ends of a route. It needs their stores, although no count has it."""
-        numbers = self._net.numbers
-        clusters: set[int] = set()
-        for cluster in filter(has_topic_stores, self._net.topology.clusters):
-            clusters.update(numbers[node] for node in cluster.nodes if node in numbers)
-        local: set[int] = set()
-        for requirement in self._requirements:
-            local |= clusters.intersection(requirement.publishers, (end.broker for end in requirement.subscribers))
-        return local
-
-    @cached_property
-    def _route_count(self) -> int:
-        return sum(routes.size for routes in self.all_routes)
-
-
-def idle_entries(net: BridgedNetwork, requirements: Sequence[Requirement]) -> Iterator[Draft]:
-    """Yield MOM205 for each item that exempts no route. If the failures are too many, any route counts as exempt."""
-    topology, tolerate = net.topology, net.topology.tolerate
-    if tolerate is None or topology.incomplete:
-        return
-    idle = {place: bit_set(topology.with_hosted(brokers)) for place, brokers in separate_entries(topology).items()}
-    for ends in _exempt_ends(net, requirements):
-        idle = {place: brokers for place, brokers in idle.items() if not brokers & ends}
-        if not idle:
-            return
-    for place in idle:
-        yield idle_entry(topology, place, tolerate.unprotected_entries[place])
-
-
-def _exempt_ends(net: BridgedNetwork, requirements: Sequence[Requirement]) -> Iterator[int]:
-    """Yield sets of brokers at which an exempt route may have an end, or its stream."""
-    topology, publishers_of = net.topology, _publishers_by_subscriber(net, requirements)
-    assert topology.tolerate is not None
-    placements = {topic.placement for topic in topology.topics}
-    holders = (node for cluster in topology.clusters if cluster.name in placements for node in cluster.nodes)
-    yield bit_set(net.numbers[node] for node in holders if node in net.numbers)
-    is_large = tolerance_of(net).failures * (len(net.outs) + len(net.arcs)) > _MAX_WORK
-    has_choices = topology.has_address_choices or any(topic.clients for topic in topology.topics)
-    if is_large or has_choices or topology.tolerate.domain_counts:
-        ends = bit_set(publishers_of)
-        for publishers in publishers_of.values():
-            ends |= publishers
-        yield _with_targets(net, ends)
-        return
-    for scenario in tolerated(net):
-        exemptions, ends = ScenarioExemptions(scenario), 0
-        for subscriber, publishers in publishers_of.items():
-            if exempt := exemptions.cut_off(publishers, subscriber):
-                ends |= exempt | 1 << subscriber
-        yield ends | _with_targets(net, ends & bit_set(scenario.down))
-
-
-def _with_targets(net: BridgedNetwork, brokers: int) -> int:
-    """Add their failover targets to a set of brokers."""
-    targets: set[int] = set()
-    for broker in members_of(brokers):
-        for role in ROLES:
-            targets.update(failover_targets_of(net, broker, role))
-    return brokers | bit_set(targets)
-
-
-def _publishers_by_subscriber(net: BridgedNetwork, requirements: Sequence[Requirement]) -> dict[int, int]:
-    """Return the publishers that each broker may need. Without publications, a subscription may need any."""
-    publishers_of: dict[int, int] = defaultdict(int)
-    for requirement in map(Requirement.with_picks, requirements):
-        publishers = bit_set(set(requirement.publishers))
-        for subscriber in requirement.subscribers:
-            publishers_of[subscriber.broker] |= publishers
-    if net.publishes_anything:
-        everyone = bit_set(net.published_at)
-        publishers_of.update((need.broker, everyone) for need in net.wanted if not need.required)
-    return publishers_of
-
-
 def loss_finding(code: str, scenario: Scenario, lost: Loss) -> Draft:
     """Return MOM501 or MOM502 for what a failure interrupts."""
     net = scenario.normal
     source, number = lost.first
-    entries = dict.fromkeys(net.wanted[need].entry for need in lost.needs)
-    affected = Affected(tuple(key for key in entries if key is not None), lost.pairs)
+    affected = Affected(lost.keys_in(net), lost.pairs)
     return interruption(
         code, scenario, source, net.wanted[number].broker, filter_=net.wanted[number].name, affected=affected
     )
+
+
+def single_points(outcomes: Outcomes, normal: DeliveryVerdict) -> Iterator[Draft]:
+    """Yield MOM501, given the verdict of `normal` operation. Raises `TooLarge` if there are too many failures."""
+    for scenario, lost in single_points_of_failure(outcomes, normal):
+        yield loss_finding("MOM501", scenario, lost)
+
+
+def single_failure_findings(scenario: Scenario, result: SingleFailure) -> list[Draft]:
+    """Return MOM502 and MOM510 for a tolerated failure that a shortcut has decided."""
+    drafts = [] if result.lost is None else [loss_finding("MOM502", scenario, result.lost)]
+    return drafts if result.cut is None else [*drafts, cut_beyond_uplink(scenario, *result.cut)]
+
+
+def idle_entries(net: BridgedNetwork, requirements: Sequence[Requirement]) -> Iterator[Draft]:
+    """Yield MOM205 for each item of ``failures.unprotected`` that exempts no route."""
+    topology = net.topology
+    for place in idle_unprotected(net, requirements):
+        assert topology.tolerate is not None
+        yield idle_entry(topology, place, topology.tolerate.unprotected_entries[place])

@@ -25,10 +25,11 @@ from momlint.model.facts.stores import Cluster, Location, Placement
 from momlint.model.topology.covering import TopicIndex
 from momlint.model.topology.resolved import Tolerate, Topology
 from momlint.prove.bridged.stores.routes import RouteEnds, RouteFinder, possible_steps
-from momlint.prove.conclusions import Assumed, Conclusion, Gap, Unchecked
+from momlint.prove.conclusions import Assumed, Unchecked
 from momlint.prove.stores.domains import pinned_domains
 from momlint.prove.stores.outages import CopyPlacement, Outage, most_failed, placement_of, stopping_failure
 from momlint.rules.bridged.context import BridgedContext
+from momlint.rules.conclusions import Conclusion, Gap
 
 _REPAIRED_IN: Final = 2, 10, 23
 

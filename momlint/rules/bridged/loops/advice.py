@@ -29,6 +29,7 @@ from momlint.model.bridged.form import BridgedNetwork
 from momlint.model.bridged.topic_class import Step, TopicClass
 from momlint.model.facts.forwarding import takes_key
 from momlint.prove.bridged.graph.copies import Guards
+from momlint.prove.bridged.loops.causes import Paths
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.prove.bridged.loops.shards import AnalysedClass
 from momlint.rules.bridged.loops.safety import LinkEdit, LinkEdits, Safety, limit_text
@@ -45,9 +46,6 @@ _MAX_REDUCED_STATES = 25_000
 _EXTRA_BUDGET = 15_000
 #: The maximum numbers of edits in a repair, of edits in a help line, and of choices in a help line.
 _MAX_EDITS, _MAX_LISTED, _MAX_CHOICES = 200, 8, 3
-
-#: The paths that show a fault: one cycle, or the paths of two copies.
-Paths: TypeAlias = Sequence[Sequence[Step]]
 _Edits: TypeAlias = tuple[LinkEdit, ...]
 
 #: Three separately written links may form a triangle by accident.

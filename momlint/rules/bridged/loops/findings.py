@@ -31,7 +31,6 @@ from momlint.findings import Draft, Place, RelatedDraft, Witness
 from momlint.findings.routes import DetailedRoutes, RouteSet, TopicRoutes
 from momlint.model.bridged.families import broker_channels, may_loop
 from momlint.model.bridged.form import Arc, BridgedNetwork
-from momlint.model.bridged.limits import within_limit
 from momlint.model.bridged.subscriptions import overlapping_filter
 from momlint.model.bridged.topic_class import Rewritten, Step, TopicClass
 from momlint.model.bridged.topic_sets import whole
@@ -43,6 +42,7 @@ from momlint.prove.bridged.graph.subscribers import endless_entries, reading_ent
 from momlint.prove.bridged.loops.causes import (
     AnchorTrials,
     Duplicate,
+    Paths,
     anchor_arc,
     connections_of,
     differing_connections,
@@ -55,7 +55,8 @@ from momlint.prove.bridged.loops.causes import (
 )
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.prove.bridged.loops.shards import AnalysedClass
-from momlint.rules.bridged.loops.advice import ForwardingFault, Paths
+from momlint.rules.bridged.loops.advice import ForwardingFault
+from momlint.rules.bridged.wording import within_limit
 
 #: The values of `data["guard"]` in MOM802. Baselines depend on them, so they must not change.
 _HOP_LIMIT, _VISITED_SET = "a hop limit", "the memory of where a message has been"

@@ -24,10 +24,11 @@ from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Span
 from momlint.findings.verdict import Limit
 from momlint.prove.bridged.graph.known_faults import Faults
-from momlint.prove.conclusions import Assumed, Conclusion, Conclusions
+from momlint.prove.conclusions import Assumed
 from momlint.rules.bridged.context import BridgedContext, hints
 from momlint.rules.bridged.loops import findings
 from momlint.rules.bridged.loops.leaf_nodes import check_leaf_nodes
+from momlint.rules.conclusions import Conclusion, Conclusions
 
 
 @dataclass(frozen=True)
@@ -75,10 +76,11 @@ def _replayed_backlogs(context: BridgedContext) -> Iterator[Conclusion]:
     """Yield the notes about replayed backlogs. Unless the search excludes those, they limit the verdict."""
     if context.request.is_trial or not any(link.alternatives for link in context.topology.links):
         return
-    from momlint.rules.bridged.durability.standbys import ReplaySearch
+    from momlint.prove.bridged.durability.failover import ReplaySearch
+    from momlint.rules.bridged.durability.standbys import replay_notes
 
     search = ReplaySearch(context.outcomes.net, context.loaded.link_durability())
-    notes = hints(search.notes, context.seconds)
+    notes = hints(lambda: replay_notes(context.outcomes.net, search), context.seconds)
     if notes or not search.is_finished:
         yield Limit("replayed-backlogs")
     # A note names one example, so it belongs to the whole written entry and not to one of its matches.

@@ -25,19 +25,10 @@ from typing import TYPE_CHECKING
 from momlint.base.phrasing import phrase
 from momlint.findings.verdict import AssumedDetail, Limit
 from momlint.model.topology.service_levels import has_service_levels
-from momlint.prove.conclusions import (
-    ALL_ENTRIES,
-    Assumed,
-    Checked,
-    Conclusion,
-    Conclusions,
-    Keys,
-    Ledger,
-    StageValue,
-    gaps_among,
-)
+from momlint.prove.conclusions import ALL_ENTRIES, Assumed, Checked, Keys, Ledger, StageValue
 from momlint.rules.bridged.context import BridgedContext, NoAnswer, undecided_by
 from momlint.rules.bridged.deliveries.stage import Deliveries
+from momlint.rules.conclusions import Conclusion, Conclusions, gaps_among
 
 if TYPE_CHECKING:
     from momlint.model.facts.stores import Store
@@ -111,8 +102,8 @@ def _search_level(
 
     routes = sum(map(ledger.routes_of, topics)) if has_routes and check.domain_outages else 0
     yield Checked(domain_outages=dict.fromkeys(check.domain_outages, routes))
-    yield Assumed(check.assumed)
-    yield _LevelStores(check.writable, [(held.cluster, held.store) for held in check.designed.values()])
+    yield Assumed(check.search.assumed | check.assumed_in_domains)
+    yield _LevelStores(check.search.writable, [(held.cluster, held.store) for held in check.search.designed.values()])
     yield from check.drafts()
 
 
@@ -160,6 +151,6 @@ def _acknowledged_writes(context: BridgedContext, unwritable: Set[str]) -> Itera
         if claim.lost_in:
             exposed.update(claim.topics)
     if exposed:
-        from momlint.rules.bridged.durability.acknowledged import lost_writes
+        from momlint.rules.bridged.stores.acknowledged import lost_writes
 
         yield from lost_writes(finder, [ends for ends in routes if ends.requirement.entry in exposed], unwritable)

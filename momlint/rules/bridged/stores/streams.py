@@ -18,17 +18,19 @@ from momlint.base.phrasing import counted, joined, phrase
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
 from momlint.model.bridged.form import BridgedNetwork
 from momlint.model.bridged.requirements import Requirement
-from momlint.model.bridged.scenarios import Scenario, named
+from momlint.model.bridged.scenarios import Scenario
 from momlint.model.bridged.streams import HeldStream, StreamRoutes
 from momlint.model.facts.designed_stores import CLUSTERING, EntryStore, store_at, stored_subject
 from momlint.model.facts.designed_streams import StoredSubject
 from momlint.model.facts.stores import Cluster
 from momlint.model.topology.covering import TopicIndex
 from momlint.model.topology.resolved import Tolerate, Topic
+from momlint.prove.bridged.stores.search import NormalStreams, StreamResult, WorkingRoute
 from momlint.prove.bridged.stores.streams import RequiredRoute, ScenarioStreams, StreamFault
 from momlint.prove.conclusions import Ledger
 from momlint.prove.exemptions import BrokerLosses
 from momlint.prove.stores.outages import Outage, declared_outages, placement_of, stopping_failure
+from momlint.rules.bridged.wording import named
 
 #: The number of entries that a finding locates.
 _MAX_RELATED = 5
@@ -44,6 +46,17 @@ class StreamFindings:
         self._remedies = StreamRemedies(net)
         self._drafts: dict[Hashable, Draft] = {}
         self._topics: dict[Hashable, dict[str, Topic]] = {}
+
+    def record(self, result: StreamResult) -> None:
+        """Record one result of the search for the needed streams."""
+        if isinstance(result, NormalStreams):
+            for route in result.routes:
+                self.in_normal_operation(route, result.streams)
+            self.check_core_routes(result.core, result.streams.routes)
+        elif isinstance(result, WorkingRoute):
+            self.check_budget(result.route, result.streams)
+        else:
+            self.add(result)
 
     def drafts(self) -> Iterator[Draft]:
         """Yield the findings, each with the entries that it affects."""
