@@ -10,10 +10,9 @@ reported_by:
   - readers/products/activemq/connectors.py
   - readers/products/artemis/dropped_messages.py
   - readers/products/artemis/links.py
-  - readers/products/aws/destinations.py
-  - readers/products/aws/judging.py
-  - readers/products/aws/losses/fifo.py
-  - readers/products/aws/losses/retention.py
+  - readers/products/aws/chains.py
+  - readers/products/aws/link_checks.py
+  - readers/products/aws/losses/dropped_messages.py
   - readers/products/kafka/mirrors/checkpoints.py
   - readers/products/kafka/mirrors/connectors.py
   - readers/products/kafka/mirrors/target_sizes.py

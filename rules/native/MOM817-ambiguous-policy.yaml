@@ -5,8 +5,8 @@ severity: warning
 since: "0.2.0"
 file: broker.definitions.json
 reported_by:
-  - readers/products/aws/judging.py
-  - readers/products/aws/losses/replacements.py
+  - readers/products/aws/link_checks.py
+  - readers/products/aws/losses/refusals.py
   - readers/products/rabbitmq/reading/policies.py
 verdict:
   fault: configuration error

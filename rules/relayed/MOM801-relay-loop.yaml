@@ -5,7 +5,6 @@ severity: error
 since: "0.1.0"
 reported_by:
   - readers/products/aws/chains.py
-  - readers/products/aws/destinations.py
   - readers/products/nats/leaf_faults.py
   - rules/bridged/loops/findings.py
 traits:

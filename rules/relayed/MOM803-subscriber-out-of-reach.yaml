@@ -12,8 +12,8 @@ reported_by:
   - readers/products/activemq/links.py
   - readers/products/artemis/diverts.py
   - readers/products/aws/chains.py
-  - readers/products/aws/judging.py
-  - readers/products/aws/losses/fifo.py
+  - readers/products/aws/link_checks.py
+  - readers/products/aws/losses/dropped_messages.py
   - readers/products/rabbitmq/linking/cluster_names.py
   - readers/products/rabbitmq/linking/queue_delivery.py
   - rules/bridged/deliveries/clients.py

@@ -13,9 +13,8 @@ reported_by:
   - readers/products/artemis/links.py
   - readers/products/artemis/reader.py
   - readers/products/aws/dead_filters.py
-  - readers/products/aws/losses/bucket_events.py
-  - readers/products/aws/losses/pollers.py
-  - readers/products/aws/losses/service_events.py
+  - readers/products/aws/losses/dropped_messages.py
+  - readers/products/aws/losses/missing_events.py
   - readers/products/kafka/access/idle_grants.py
   - readers/products/kafka/mirrors/flows.py
   - readers/products/kafka/mirrors/reader.py

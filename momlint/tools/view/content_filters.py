@@ -17,8 +17,8 @@ from momlint.readers.products.aws.filters.model import (
     TextTest,
     UnknownTest,
 )
+from momlint.readers.products.aws.messages import field_name
 from momlint.readers.products.aws.model import AwsLink
-from momlint.readers.products.aws.samples import field_name
 
 if TYPE_CHECKING:
     from momlint.model.network.model import Passage

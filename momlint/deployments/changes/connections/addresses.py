@@ -10,9 +10,8 @@ from typing import Final, NamedTuple
 from momlint.deployments.changes.connections.edits import EditableSpan
 from momlint.deployments.changes.renames.files import word_lists
 from momlint.model.network.addresses import read_port
-from momlint.readers.products.applications.endpoints import ServerAddress, read_servers
-from momlint.readers.products.applications.keys import SettingKey, connection_name, read_key, words_of
-from momlint.readers.products.applications.table import key_table
+from momlint.readers.products.applications.addresses import ServerAddress, read_servers
+from momlint.readers.products.applications.keys import SettingKey, connection_name, key_table, read_key, words_of
 from momlint.source.template_variables import unknown_names
 
 _ADDRESS_ROLES: Final = ("host", "address", "bootstrap")

@@ -27,8 +27,7 @@ from momlint.deployments.changes.connections.revisions import name_at
 from momlint.deployments.changes.connections.sites import COMPOSE, Client, Server
 from momlint.deployments.changes.containers import unread_sources
 from momlint.deployments.changes.renames.files import word_lists
-from momlint.readers.products.applications.keys import words_of
-from momlint.readers.products.applications.table import key_table
+from momlint.readers.products.applications.keys import key_table, words_of
 from momlint.readers.products.container_files import is_stand_in
 
 

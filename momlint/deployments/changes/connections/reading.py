@@ -25,7 +25,7 @@ from momlint.readers.formats.model import Project
 from momlint.readers.formats.registry import FORMATS
 from momlint.readers.inputs.packagings import known_products
 from momlint.readers.inputs.reading.packages import read_packages
-from momlint.readers.products.applications.table import key_table
+from momlint.readers.products.applications.keys import key_table
 from momlint.readers.products.distributions import DISTRIBUTIONS
 from momlint.source.workspace import attempt
 

@@ -32,8 +32,7 @@ from momlint.readers.formats.kubernetes import WORKLOADS
 from momlint.readers.formats.model import Project, real_place
 from momlint.readers.formats.model import Service as Container
 from momlint.readers.inputs.reading.brokers import read_service
-from momlint.readers.products.applications.keys import read_key, words_of
-from momlint.readers.products.applications.table import key_table
+from momlint.readers.products.applications.keys import key_table, read_key, words_of
 from momlint.readers.products.distributions import DISTRIBUTIONS
 from momlint.readers.products.registry import PRODUCTS
 from momlint.source.origin import Sourced

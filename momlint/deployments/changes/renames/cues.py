@@ -9,8 +9,7 @@ from typing import Final, NamedTuple
 
 from momlint.deployments.changes.renames.files import word_lists
 from momlint.deployments.changes.renames.scanning import Literal
-from momlint.readers.products.applications.keys import read_key, words_of
-from momlint.readers.products.applications.table import key_table
+from momlint.readers.products.applications.keys import key_table, read_key, words_of
 
 _NOUNS: Final = ("exchange", "queue", "routing_key", "topic")
 #: The name of the function in the text before a bracket, with the objects that it belongs to.

@@ -14,10 +14,9 @@ from momlint.model.facts.clients import ClientProtocol, Direction
 from momlint.model.network.addresses import Address, read_port
 from momlint.model.network.hop_facts import ANY_MECHANISM
 from momlint.model.network.users import UNKNOWN_CREDENTIALS, Credentials
-from momlint.readers.products.applications.endpoints import AddressSetting, ServerAddress
-from momlint.readers.products.applications.keys import connection_name, directions_in, is_beside
+from momlint.readers.products.applications.addresses import AddressSetting, ServerAddress
+from momlint.readers.products.applications.keys import connection_name, directions_in, is_beside, key_table
 from momlint.readers.products.applications.settings import COMMAND, Binding, ClientSetting
-from momlint.readers.products.applications.table import key_table
 from momlint.readers.products.java_security import USES_TLS, login_in_entry, shown
 from momlint.source.origin import Sourced
 from momlint.source.template_variables import unknown_names

@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 
 from momlint.model.facts.clients import Surroundings
 from momlint.readers.formats.containers import Container
-from momlint.readers.products.applications.table import key_table
+from momlint.readers.products.applications.keys import key_table
 from momlint.source.files import File
 
 #: Each character that can follow a key becomes a colon. Searching for plain words is then enough, and much faster.

@@ -11,7 +11,8 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from momlint.readers.products.aws.admission import (
+from momlint.readers.products.aws.model import AwsLink, Entity, IamPolicy, Language
+from momlint.readers.products.aws.permissions import (
     ACTIONS,
     ASSUME_ROLE,
     KEY_ACTIONS,
@@ -22,8 +23,7 @@ from momlint.readers.products.aws.admission import (
     role_of,
     service_of,
 )
-from momlint.readers.products.aws.conditions import EVENTS
-from momlint.readers.products.aws.model import AwsLink, Entity, IamPolicy, Language
+from momlint.readers.products.aws.policies import EVENTS
 from momlint.readers.products.aws.symbols import reference_in
 
 #: Matches ``module.shop.aws_sqs_queue.orders.eu``. The module is ``module.shop.`` and the instance key is ``eu``.

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections import defaultdict
 
-from momlint.readers.products.aws.judging import judge
-from momlint.readers.products.aws.losses.judge import judge_losses
+from momlint.readers.products.aws.dead_filters import Publishers
+from momlint.readers.products.aws.link_checks import judge
+from momlint.readers.products.aws.losses.assess import judge_losses
 from momlint.readers.products.aws.model import AwsLink, AwsStack, Entity
-from momlint.readers.products.aws.overlaps import Publishers
 
 
 class LinkGraph:

@@ -1,4 +1,6 @@
-"""Converts between the messages that users write and those that filters read.
+"""Builds a message for each value that a filter lists.
+
+Converts between the messages that users write and those that filters read.
 
 A message at a bus is an event. At a topic it is a body, or ``{"Message": BODY, "MessageAttributes": {…}}``. At a queue
 it is a body, and at a function it is the payload of an asynchronous invocation.
@@ -8,16 +10,123 @@ from __future__ import annotations
 
 import contextlib
 import json
-from collections.abc import Mapping
-from typing import Any
+from collections.abc import Iterator, Mapping
+from typing import Any, NamedTuple
 
 from momlint.base.phrasing import phrase
+from momlint.model.network.content import Sample
 from momlint.readers.products.aws.filters.fields import ENVELOPE
-from momlint.readers.products.aws.filters.model import FilteredMessage, MessagePattern
-from momlint.readers.products.aws.model import Kind
+from momlint.readers.products.aws.filters.matching import values_of
+from momlint.readers.products.aws.filters.model import (
+    AnythingBut,
+    FilterCondition,
+    FilteredMessage,
+    Keyword,
+    MessagePattern,
+    Range,
+    Test,
+    TextTest,
+    UnknownTest,
+    Value,
+)
+from momlint.readers.products.aws.filters.solving import find_example
+from momlint.readers.products.aws.model import AwsLink, Kind
+from momlint.readers.products.aws.wrappers import reading_of
+
+#: The fields that lead a label, as in the key of a requirement.
+_LEADING_FIELDS = ("body.source", "body.detail-type")
 
 #: Every event has these strings, so one that a message omits is unknown, and not absent.
 _UNSTATED = {field.removeprefix("body."): f"${{unstated {field}}}" for field in ENVELOPE}
+
+
+class _Choice(NamedTuple):
+    """One test of a field, with one test of each other field in its alternative."""
+
+    field: str
+    test: Test
+    is_excluded: bool
+    conditions: tuple[FilterCondition, ...]
+
+
+def samples_of(link: AwsLink) -> Iterator[Sample]:
+    """Yield a message for each value and operator in the filter of a link, and for each value that it excludes."""
+    source = link.source.kind
+    for choice in _choices(reading_of([link]).sure):
+        pattern = MessagePattern(((choice.conditions,),))
+        message = find_example([pattern], event=source == "bus", attributes=source == "topic").message
+        if message is not None:
+            yield _sample(source, choice, pattern, message)
+
+
+def message_with(link: AwsLink, value: str) -> str:
+    """Return a message that has a value in the only field that a filter reads, if it lists strings. Else return ''."""
+    conditions = reading_of([link]).sure.conditions
+    if len(conditions) != 1 or not all(isinstance(test, TextTest) for test in conditions[0].tests):
+        return ""
+    pattern = MessagePattern((((conditions[0]._replace(tests=(TextTest((value,)),)),),),))
+    source = link.source.kind
+    message = find_example([pattern], event=source == "bus", attributes=source == "topic").message
+    return "" if message is None else json_of(source, message, pattern)
+
+
+def field_name(field: str) -> str:
+    """Return the name of a field as a filter spells it."""
+    return field.partition(".")[2]
+
+
+def _choices(pattern: MessagePattern) -> Iterator[_Choice]:
+    """Yield a choice for each test of each field in a pattern, and for each test that ``anything-but`` excludes.
+
+    The other fields of the alternative keep their `_usual_test`.
+    """
+    for alternatives in pattern.filters:
+        for conditions in alternatives:
+            usual = {condition.field: _usual_test(condition) for condition in conditions}
+            for field, tests in conditions:
+                excluded = [part for test in tests if isinstance(test, AnythingBut) for part in test.tests]
+                for number, test in enumerate((*tests, *excluded)):
+                    chosen = usual | {field: test}
+                    narrowed = tuple(FilterCondition(name, (chosen_test,)) for name, chosen_test in chosen.items())
+                    yield _Choice(field, test, number >= len(tests), narrowed)
+
+
+def _usual_test(condition: FilterCondition) -> Test:
+    """Return the first test that is known, so that the message is easy to read."""
+    return next((test for test in condition.tests if not _is_unknown(test)), condition.tests[0])
+
+
+def _is_unknown(test: Test) -> bool:
+    return isinstance(test, UnknownTest) or (isinstance(test, TextTest) and test.is_symbolic)
+
+
+def _is_single_value(test: Test) -> bool:
+    if isinstance(test, TextTest):
+        return len(test.parts) == 1
+    return isinstance(test, Keyword) or (isinstance(test, Range) and test.low == test.high)
+
+
+def _sample(source: Kind, choice: _Choice, pattern: MessagePattern, message: FilteredMessage) -> Sample:
+    values = values_of(message)
+    fields = [condition.field for condition in choice.conditions]
+    ordered = dict.fromkeys([*(field for field in _LEADING_FIELDS if field in fields), *fields])
+    words = [_word(field, values.get(field, [])) for field in ordered]
+    return Sample(
+        field=field_name(choice.field),
+        values=tuple(values.get(choice.field, ())),
+        is_literal=_is_single_value(choice.test),
+        is_excluded=choice.is_excluded,
+        message=json_of(source, message, pattern),
+        label="/".join(word for word in words if "${" not in word),
+    )
+
+
+def _word(field: str, values: list[Value]) -> str:
+    """Describe the value of a field. Only a string makes sense without the field's name."""
+    name = field.rpartition(".")[2]
+    if not values:
+        return f"no-{name}"
+    return values[0] if isinstance(values[0], str) else f"{name}={json.dumps(values[0])}"
 
 
 def message_at(source: Kind, value: Any) -> FilteredMessage:

@@ -1,35 +1,69 @@
-"""Builds a deployment's part of the message network: a node for each resource, and a route for each checked link."""
+"""Builds a deployment's part of the message network: a node for each resource, and a route for each checked link.
+
+Decides what reports call each AWS resource: a noun such as "log group", and its name in AWS if that is known.
+
+Classifies why a link could not be fully checked, so that reports can count the unchecked links by reason.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import re
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Literal
+from typing import Final, Literal
 
+from momlint.base.faults import fault_of
 from momlint.base.labels import reserve
+from momlint.base.nouns import Noun
+from momlint.base.phrasing import fields_of
 from momlint.findings import Problem
-from momlint.findings.verdict import Standing
+from momlint.findings.verdict import Omission, Standing
 from momlint.model.network.broker import Broker, Settings
 from momlint.model.network.locations import At
 from momlint.model.network.model import Cause, End, Node, NodeId, Passage, Route, Ruling
 from momlint.model.network.peers import Linked, Peers
 from momlint.readers.formats.containers import Container
-from momlint.readers.products.aws.chains import chain_problems
+from momlint.readers.products.aws.chains import chain_problems, destination_problems
 from momlint.readers.products.aws.dead_filters import filter_problems
-from momlint.readers.products.aws.destinations import destination_problems
 from momlint.readers.products.aws.graph import LinkGraph
-from momlint.readers.products.aws.judging import Judgement, replaced_policy
+from momlint.readers.products.aws.link_checks import Judgement, replaced_policy
 from momlint.readers.products.aws.link_problems import link_gap
-from momlint.readers.products.aws.model import AwsLink, AwsStack, Entity
-from momlint.readers.products.aws.naming import names_of, naming_of
-from momlint.readers.products.aws.omissions import is_declared, omission_of
+from momlint.readers.products.aws.model import AwsLink, AwsStack, Entity, Kind
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.linker import Linker
 from momlint.source.collector import collector_paused
+from momlint.source.node_names import NodeNames, NodeNaming
 from momlint.source.values import Scalar
 
 _STANDINGS = {True: Standing.MET, False: Standing.BROKEN, None: Standing.ASSUMED}
+
+#: The singular and plural noun of each kind, in the order in which reports count them.
+_WORDS: Final[dict[Kind, tuple[str, str]]] = {
+    "topic": ("topic", "topics"),
+    "queue": ("queue", "queues"),
+    "bus": ("bus", "buses"),
+    "function": ("function", "functions"),
+    "rule": ("rule", "rules"),
+    "alarm": ("alarm", "alarms"),
+    "bucket": ("bucket", "buckets"),
+    "logs": ("log group", "log groups"),
+    "service": ("service", "services"),
+    "endpoint": ("endpoint", "endpoints"),
+    "role": ("role", "roles"),
+    "key": ("key", "keys"),
+}
+_NOUNS: Final = {kind: Noun(rank, *words) for rank, (kind, words) in enumerate(_WORDS.items(), 2)}
+#: The address of an endpoint may be a secret, and AWS names no key or service.
+_UNNAMED: Final[tuple[Kind, ...]] = ("endpoint", "key", "service")
+#: A name without a symbol that is no ARN or URL. It may end in the qualifier of a function.
+_KNOWN_NAME: Final = re.compile(r"[\w.@+=#/-]+(?::[\w-]+)?")
+
+#: Matches a destination of unknown type: a value that is not an attribute of a resource, or that comes from a lookup.
+#: In a template, only its name distinguishes a parameter from a resource.
+_OUTSIDE_VALUE: Final = re.compile(
+    r"\$\{(?:(?![^}]*(?:\baws_\w+\.|\.Arn\}))[a-z]|[^}]*(?:ssm_parameter|cloudformation_|Import)|[\w-]+(?:Arn|ARN)\})"
+)
 
 
 @dataclass(slots=True)
@@ -174,3 +208,48 @@ def _status(judgement: Judgement, problems: Sequence[Problem]) -> Literal["prove
     if problems:
         return "unknown"
     return "proved" if judgement.is_judged else "unchecked"
+
+
+def names_of(ids: Mapping[Entity, str], entities: Iterable[Entity]) -> NodeNames:
+    """Return the names of the nodes, which have `ids`, and of the rules, roles and keys that findings also mention."""
+    others = (entity for entity in entities if entity.kind in ("rule", "role", "key") and entity not in ids)
+    named = (*ids.items(), *((entity, entity.title) for entity in others))
+    return NodeNames((id_, naming_of(entity)) for entity, id_ in named)
+
+
+def naming_of(entity: Entity) -> NodeNaming:
+    """Return what reports call an entity."""
+    return NodeNaming(_NOUNS[entity.kind], _name_of(entity), tuple(entity.former_titles))
+
+
+def _name_of(entity: Entity) -> str:
+    if entity.is_derived:
+        # Its label is the unknown value that its name depends on, and would look like the name itself.
+        return f"depends-on:{entity.label.value}"
+    return entity.name if entity.kind not in _UNNAMED and _KNOWN_NAME.fullmatch(entity.name) else ""
+
+
+def omission_of(judgement: Judgement, problems: Sequence[Problem], *, is_filter_unknown: bool) -> Omission | None:
+    """Return why a link with these findings is not covered. Return None if it was found sound or faulty."""
+    link = judgement.link
+    if any(problem.code != "MOM816" for problem in problems):
+        return None
+    if link.unknown:
+        return Omission.UNKNOWN_VALUE
+    if not judgement.is_judged:
+        is_other_type = link.target.kind == "endpoint" and not _OUTSIDE_VALUE.match(link.target.arn)
+        return Omission.UNCHECKED_TARGET_TYPE if is_other_type else Omission.EXTERNAL_DESTINATION
+    if not problems:
+        return None
+    for problem in problems:
+        why = fields_of(problem.message).get("why", "")
+        if omission := fault_of(why).omission:
+            return Omission(omission)
+    if judgement.is_admission_unknown:
+        return Omission.UNKNOWN_POLICY
+    return Omission.UNKNOWN_FILTER if is_filter_unknown else Omission.UNKNOWN_VALUE
+
+
+def is_declared(entity: Entity) -> bool:
+    """Return whether the deployment declares an entity. Every account has a default bus, which no file declares."""
+    return not entity.is_external or entity.title == "bus/default"

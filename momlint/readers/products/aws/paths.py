@@ -2,26 +2,31 @@
 
 A requirement selects messages by a `key`. For an event, the key is ``SOURCE/DETAIL-TYPE``, and further levels are only
 a label. For any other message, the whole key is only a label.
+
+Finds the line of one field in a filter that has several lines.
+
+A filter is often JSON text that a function has built, so its parsed form has no locations.
 """
 
 from __future__ import annotations
 
+import re
 from collections.abc import Hashable, Iterator, Sequence
 from itertools import pairwise
 
+from momlint.base.columns import indent_of
 from momlint.base.phrasing import phrase
 from momlint.model.network.content import ANY_MESSAGE, Example, FilterStop, Miss, Path, Sample, passage_of
 from momlint.model.network.locations import At
 from momlint.model.network.model import Cause
 from momlint.model.network.network import Link as Hop
-from momlint.readers.products.aws.filter_places import field_place
-from momlint.readers.products.aws.filters.examples import find_example
 from momlint.readers.products.aws.filters.model import FilterScope, MessagePattern
 from momlint.readers.products.aws.filters.parsing import parse_pattern
-from momlint.readers.products.aws.messages import json_of, message_at, mistake_in
+from momlint.readers.products.aws.filters.solving import find_example
+from momlint.readers.products.aws.messages import field_name, json_of, message_at, message_with, mistake_in, samples_of
 from momlint.readers.products.aws.model import AwsLink, Kind
-from momlint.readers.products.aws.samples import field_name, message_with, samples_of
 from momlint.readers.products.aws.wrappers import UnwrappedFilter, reading_of, unwrapped, wrapper_of, wrappers_before
+from momlint.source.values import Scalar
 
 
 def is_second_hop(before: AwsLink, link: AwsLink) -> bool:
@@ -174,3 +179,28 @@ class _Selection:
 
 
 SELECTION = _Selection()
+
+
+def field_place(filter_: Scalar, at: At, field: str) -> At:
+    """Narrow `at`, the location of a filter, to the key of a field.
+
+    Return `at` unchanged unless the key occurs exactly once, and on a later line.
+    """
+    name = re.escape(field.rpartition(".")[2])
+    key = re.compile(rf"""(?<![^\s{{,])(["']?){name}\1(?=\s*[:=])""")
+    locations = [
+        at._replace(line=number, column=match.start(), end_line=number, end_column=match.end())
+        for number, line in _lines_of(filter_.source.text.lines, at)
+        if not line.lstrip().startswith(("#", "//"))
+        for match in key.finditer(line)
+    ]
+    return locations[0] if len(locations) == 1 and locations[0].line != at.line else at
+
+
+def _lines_of(lines: list[str], at: At) -> Iterator[tuple[int, str]]:
+    """Yield the numbered lines of a location, and those that are indented below it, as in YAML."""
+    for number in range(at.line, len(lines)):
+        line = lines[number]
+        if number > at.end_line and line.strip() and indent_of(line) <= indent_of(lines[at.line]):
+            return
+        yield number, line

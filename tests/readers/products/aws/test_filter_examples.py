@@ -12,12 +12,12 @@ from typing import Any
 import pytest
 
 from momlint.base.phrasing import reason_of
-from momlint.readers.products.aws.filters import smt
-from momlint.readers.products.aws.filters.examples import SERVICE_EVENT, ExampleSearch, find_example
+from momlint.readers.products.aws.filters import solving
 from momlint.readers.products.aws.filters.fields import MessageShape
 from momlint.readers.products.aws.filters.matching import matches
 from momlint.readers.products.aws.filters.model import FilteredMessage, FilterScope, MessagePattern, Value
 from momlint.readers.products.aws.filters.parsing import MalformedPattern, parse_pattern
+from momlint.readers.products.aws.filters.solving import SERVICE_EVENT, ExampleSearch, find_example
 from momlint.readers.products.aws.filters.values import classes_of, classify
 from momlint.solvers.sessions import SolverLimits
 from tests.support.budget import SCALE, seeds
@@ -102,7 +102,7 @@ def test_missing_classes_give_no_proof() -> None:
 
 
 def test_the_solver_limit_gives_no_proof(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(smt, "_LIMITS", SolverLimits(rlimit=1))
+    monkeypatch.setattr(solving, "_LIMITS", SolverLimits(rlimit=1))
     answer = ExampleSearch(detail("x"), (detail("y"),), MessageShape()).solve()
     assert (answer.message, answer.impossible, reason_of(answer.why)) == (None, False, "solver-resource-limit")
 
@@ -110,7 +110,7 @@ def test_the_solver_limit_gives_no_proof(monkeypatch: pytest.MonkeyPatch) -> Non
 @pytest.mark.slow
 def test_easy_queries_do_not_import_the_solver() -> None:
     code = (
-        "import sys; from momlint.readers.products.aws.filters.examples import SERVICE_EVENT as service, find_example;"
+        "import sys; from momlint.readers.products.aws.filters.solving import SERVICE_EVENT as service, find_example;"
         "from momlint.readers.products.aws.filters.parsing import FilterScope, parse_pattern;"
         "other = parse_pattern({'source': ['a']}, FilterScope.EVENT);"
         "print(bool(find_example([service]).message), find_example([service, other]).impossible,"

@@ -2,8 +2,8 @@
 
 import pytest
 
-from momlint.readers.products.aws.conditions import IamRequest, holds
 from momlint.readers.products.aws.model import AwsService, Entity
+from momlint.readers.products.aws.policies import IamRequest, holds
 from tests.readers.products.aws.deployments import Deployment
 from tests.support.repositories import check, codes, write
 

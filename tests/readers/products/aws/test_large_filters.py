@@ -6,12 +6,12 @@ import random
 import pytest
 
 from momlint.readers.formats.verdicts import any_of
-from momlint.readers.products.aws import overlaps
+from momlint.readers.products.aws import dead_filters
 from momlint.readers.products.aws.filters import values
-from momlint.readers.products.aws.filters.examples import find_example, forget_answers
 from momlint.readers.products.aws.filters.matching import accepts
 from momlint.readers.products.aws.filters.model import FieldAbsent, FilterScope, OneOf, UnknownTest
 from momlint.readers.products.aws.filters.parsing import parse_pattern
+from momlint.readers.products.aws.filters.solving import find_example, forget_answers
 from tests.readers.products.aws.deployments import EVENTS, SNS, Deployment, allow
 from tests.readers.products.aws.large_filters import LISTS, fan, long_pattern
 from tests.support.budget import SCALE
@@ -59,8 +59,8 @@ def test_a_limit_on_comparisons_gives_no_proof(monkeypatch):
 
 @pytest.mark.parametrize(("kind", "queries"), [("sound", 8), ("other prefixes", 0), ("attributes", 0)])
 def test_a_subscription_is_not_compared_with_every_rule(kind, queries, monkeypatch):
-    pairs, example_for = set(), overlaps.example_for
-    monkeypatch.setattr(overlaps, "example_for", lambda links: pairs.add((*links,)) or example_for(links))
+    pairs, example_for = set(), dead_filters.example_for
+    monkeypatch.setattr(dead_filters, "example_for", lambda links: pairs.add((*links,)) or example_for(links))
     write(fan(kind, 8).files("terraform"))
     assert len(check().findings) == 8 - queries
     assert len({(rule.at.span, subscription.at.span) for rule, subscription in pairs}) == queries

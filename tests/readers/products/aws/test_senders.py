@@ -5,7 +5,7 @@ import textwrap
 import pytest
 
 from momlint.readers.products.aws.packaging import PACKAGING
-from momlint.readers.products.aws.packaging.publishers import PUBLISHERS
+from momlint.readers.products.aws.packaging.senders import PUBLISHERS
 from tests.readers.products.aws.deployments import FORMATS, SNS, Deployment, Document, allow
 from tests.support.repositories import check, codes, run, verdict, write
 

@@ -19,8 +19,7 @@ from momlint.deployments.changes.renames.files import word_lists
 from momlint.model.network.addresses import read_address
 from momlint.model.network.locations import TOP
 from momlint.model.network.model import Listener
-from momlint.readers.products.applications.keys import words_of
-from momlint.readers.products.applications.table import key_table
+from momlint.readers.products.applications.keys import key_table, words_of
 
 _UPDATE_CLIENTS: Final = "update the clients in the same change"
 _BIND_ANY: Final = "bind the listener to `0.0.0.0`, so that other containers reach it"

@@ -11,7 +11,7 @@ from momlint.deployments.changes.connections.change import BrokenConnection, Men
 from momlint.deployments.changes.connections.edits import EditableSpan
 from momlint.deployments.changes.connections.revisions import labels_of, name_at
 from momlint.readers.formats.reachability import Creator
-from momlint.readers.products.applications.table import key_table
+from momlint.readers.products.applications.keys import key_table
 
 _KEEP_PORT = "update the address, or keep the old port too"
 

@@ -10,7 +10,7 @@ from momlint.deployments.changes.connections.broker_side.edited import EditedBro
 from momlint.deployments.changes.connections.change import BrokenConnection
 from momlint.deployments.changes.connections.kubernetes import Forward, KubernetesService, Workload
 from momlint.deployments.changes.connections.sites import Server
-from momlint.readers.products.applications.table import key_table
+from momlint.readers.products.applications.keys import key_table
 
 
 class Routing(NamedTuple):

@@ -1,6 +1,8 @@
 """Flattens a settings file of any syntax to dotted keys with located values.
 
 ``mqtt: {servers: [a, b]}`` gives ``mqtt.servers`` the value ``a,b``. A mapping in a list has its index as a key.
+
+Rewrites the files that name their protocol in a value, so that it becomes a part of the keys.
 """
 
 from __future__ import annotations
@@ -12,13 +14,12 @@ from typing import Final, TypeAlias
 
 from momlint.base.phrasing import phrase, reason_of
 from momlint.base.read_cache import once_per_run
-from momlint.readers.products.applications.files.layouts import settings_tree
 from momlint.readers.products.applications.settings import UNKNOWN
 from momlint.readers.products.text import read_text
 from momlint.source.files import File
 from momlint.source.origin import Sourced
 from momlint.source.value_parsing import parse_values
-from momlint.source.values import Invalid, PackagingFile, Scalar, Table, Value, folder_of
+from momlint.source.values import Invalid, PackagingFile, Scalar, Table, Value, folder_of, text_at
 
 Document: TypeAlias = dict[str, Sourced]
 
@@ -34,6 +35,9 @@ _TRAILING_COMMA: Final = re.compile(rf"({_STRING})|,(?=\s*+[}}\]])")
 #: A value that Maven fills in, such as ``@project.version@``. It is not valid YAML before that.
 _BUILD_PROPERTY: Final = re.compile(r"(?<=[:-] )@[\w.-]++@")
 _INDEXED_KEY: Final = re.compile(r"(.+)\[[0-9]+\]")
+
+#: A document with one of these keys describes objects, an API, a package or a dashboard.
+_OTHER_DOCUMENTS = ("kind", "asyncapi", "openapi", "swagger", "dependencies", "panels", "scrape_configs", "vhosts")
 
 
 class UnreadableSettings(Exception):
@@ -228,3 +232,41 @@ _READERS: Final[dict[str, Callable[[PackagingFile], list[Document]]]] = {
     ".conf": _by_content,
     ".cfg": _by_content,
 }
+
+
+def settings_tree(root: Value) -> Table:
+    """Return the settings in a document. The result is empty if the document has another purpose."""
+    if isinstance(root, list):
+        return _node_red_brokers([node for node in root if isinstance(node, Table)])
+    if not isinstance(root, Table):
+        return Table()
+    if text_at(root, "apiVersion").startswith("dapr.io/"):
+        return _dapr_component(root.table("spec"))
+    is_application = "spring" in root or "quarkus" in root
+    return root if is_application or root.keys().isdisjoint(_OTHER_DOCUMENTS) else Table()
+
+
+def _dapr_component(spec: Table) -> Table:
+    """Return the metadata of a component below its type, such as ``pubsub.rabbitmq``."""
+    kind, metadata = spec.scalar("type"), Table()
+    for entry in spec.entries("metadata"):
+        if isinstance(entry, Table) and (name := entry.scalar("name")):
+            metadata.put(name, entry.get("value") or name.with_value("${secret}"))
+    return Table([(kind, metadata)] if kind else [])
+
+
+def _node_red_brokers(nodes: list[Table]) -> Table:
+    """Return the MQTT brokers that the enabled nodes of Node-RED's flows use."""
+    disabled = {text_at(node, "id") for node in nodes if text_at(node, "disabled") == "true"}
+    enabled = (node for node in nodes if text_at(node, "d") != "true" and text_at(node, "z") not in disabled)
+    used = {text_at(node, "broker") for node in enabled if text_at(node, "type") != "mqtt-broker"}
+    brokers = Table()
+    for node in nodes:
+        kind = node.get("type")
+        is_connected = text_at(node, "id") in used and text_at(node, "autoConnect") != "false"
+        if isinstance(kind, Scalar) and kind.value == "mqtt-broker" and is_connected:
+            settings = Table(
+                (node.at[key], node[key]) for key in ("broker", "port", "usetls", "credentials") if key in node
+            )
+            brokers.put(kind.with_value(f"{len(brokers)}.mqtt"), settings)
+    return brokers

@@ -9,6 +9,7 @@ from ipaddress import ip_network
 from typing import Any, TypeGuard
 
 from momlint.base.phrasing import phrase
+from momlint.readers.products.aws.filters.matching import Automaton
 from momlint.readers.products.aws.filters.model import (
     AnythingBut,
     FieldAbsent,
@@ -24,7 +25,6 @@ from momlint.readers.products.aws.filters.model import (
     UnknownTest,
     is_placeholder,
 )
-from momlint.readers.products.aws.filters.wildcards import Automaton
 
 #: The limits of an SNS filter policy.
 MAX_KEYS, MAX_COMBINATIONS = 5, 150

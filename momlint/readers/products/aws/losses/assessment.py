@@ -8,7 +8,7 @@ from momlint.base.phrasing import phrase
 from momlint.findings import Problem, Related
 from momlint.findings.verdict import Condition
 from momlint.readers.formats.verdicts import Verdict
-from momlint.readers.products.aws.doubts import entails
+from momlint.readers.products.aws.existence import entails
 from momlint.source.values import Scalar
 
 

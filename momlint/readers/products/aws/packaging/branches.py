@@ -12,10 +12,9 @@ from dataclasses import replace
 from momlint.readers.formats.guards import Guard, both, either, equals, implies, is_possible
 from momlint.readers.formats.resources import Attribute, Attributes, Resource, strings_in
 from momlint.readers.formats.strings import LocatedString, unknown_value
-from momlint.readers.products.aws.doubts import ConditionalStatement, guard_of
+from momlint.readers.products.aws.existence import ConditionalStatement, guard_of
 from momlint.readers.products.aws.model import UNKNOWN_STATEMENT, Statement
-from momlint.readers.products.aws.packaging.fields import Field, doubt_of
-from momlint.readers.products.aws.packaging.values import items
+from momlint.readers.products.aws.packaging.attributes import Field, doubt_of, items
 from momlint.readers.products.aws.policies import Statements
 
 #: A value with more variants stays unknown.

@@ -12,7 +12,6 @@ from collections.abc import Sequence
 
 from momlint.readers.formats.resources import REFERENCE, Resource
 from momlint.readers.formats.strings import Derived, LocatedString
-from momlint.readers.products.aws.admission import MANAGED_KEY
 from momlint.readers.products.aws.arns import (
     ACCOUNT,
     AccountRegion,
@@ -24,9 +23,10 @@ from momlint.readers.products.aws.arns import (
 )
 from momlint.readers.products.aws.identity import Identity, identify, identity_of, same_resource
 from momlint.readers.products.aws.model import AwsStack, Entity, Kind
+from momlint.readers.products.aws.packaging.attributes import text
 from momlint.readers.products.aws.packaging.branches import as_written
 from momlint.readers.products.aws.packaging.placement import AccountRegions
-from momlint.readers.products.aws.packaging.values import text
+from momlint.readers.products.aws.permissions import MANAGED_KEY
 from momlint.readers.products.aws.symbols import is_module_output, symbol_in
 from momlint.source.values import Scalar
 

@@ -9,15 +9,12 @@ from momlint.readers.formats.resource_sets import ResourceSet
 from momlint.readers.formats.resources import Attributes, Resource
 from momlint.readers.formats.strings import LocatedString
 from momlint.readers.products.aws.model import ANY_GRANT, IamPolicy, Kind
+from momlint.readers.products.aws.packaging.attributes import Field, block, doubt_of, text, texts
 from momlint.readers.products.aws.packaging.branches import branches_of, by_branch
-from momlint.readers.products.aws.packaging.fields import Field, doubt_of
 from momlint.readers.products.aws.packaging.links import LinkReader
-from momlint.readers.products.aws.packaging.log_filters import declare_log_groups
-from momlint.readers.products.aws.packaging.sam import SamEvents, filters_of
-from momlint.readers.products.aws.packaging.sam_resources import expanded
-from momlint.readers.products.aws.packaging.senders import add_senders
+from momlint.readers.products.aws.packaging.sam import SamEvents, expanded, filters_of
+from momlint.readers.products.aws.packaging.senders import add_senders, declare_log_groups
 from momlint.readers.products.aws.packaging.template_branches import choices_of, forms_of, possible_mappings
-from momlint.readers.products.aws.packaging.values import block, text, texts
 
 #: The kind of each type, and the property with its name.
 _ENTITIES: dict[str, tuple[Kind, str]] = {

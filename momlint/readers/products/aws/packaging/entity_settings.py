@@ -1,18 +1,22 @@
-"""Reads the settings of queues, topics, functions and rules that decide whether AWS deploys their links."""
+"""Reads the settings of queues, topics, functions and rules that decide whether AWS deploys their links.
+
+Builds the keys that show when two declarations compete for a slot of which AWS keeps only one.
+
+Finds the form in which a setting names a resource: its ARN, its URL or its name.
+"""
 
 from __future__ import annotations
 
+import re
 from collections.abc import Hashable
 
-from momlint.readers.formats.resources import Resource
+from momlint.readers.formats.resources import REFERENCE, Resource
 from momlint.readers.formats.strings import Derived
-from momlint.readers.products.aws.model import AwsStack, Kind
-from momlint.readers.products.aws.packaging.claims import key_of, place_of
-from momlint.readers.products.aws.packaging.fields import Field, doubt_of
+from momlint.readers.products.aws.model import AwsStack, Entity, Form, Kind, Number, Reference, SlotClaim, TextSetting
+from momlint.readers.products.aws.packaging.attributes import Field, doubt_of, plain, texts
+from momlint.readers.products.aws.packaging.catalogue import EntityCatalogue
+from momlint.readers.products.aws.packaging.placement import placement_of
 from momlint.readers.products.aws.packaging.reader import Reader
-from momlint.readers.products.aws.packaging.references import references_to
-from momlint.readers.products.aws.packaging.values import plain, texts
-from momlint.readers.products.aws.settings import Form, Number, SlotClaim, TextSetting
 
 #: The visibility timeout of a queue that states none, in seconds.
 DEFAULT_VISIBILITY = 30
@@ -140,3 +144,53 @@ def _share_rule_claims(stack: AwsStack) -> None:
             claims.setdefault(claim.key, []).append(claim)
     for link in stack.links:
         link.settings.claims += claims.get(link.settings.rule_key, ())
+
+
+def key_of(field: Field, owner: Resource, entity: Entity | None = None) -> Hashable:
+    """Return a key that is equal for two fields only if their values are. `entity` is what the field names."""
+    value = field.text
+    if entity is not None and not entity.is_external:
+        return entity
+    if not value or isinstance(value, Derived):
+        return object()
+    # In a template, different functions of one parameter leave the same placeholder in a longer text.
+    unknowns = [name for name in REFERENCE.findall(value) if not name.startswith("AWS.")]
+    is_template = not owner.type.startswith("aws_")
+    if is_template and not REFERENCE.fullmatch(value) and (unknowns or "()}" in value):
+        return object()
+    # A lookup and a name may stand for one bucket, whose name is the same in every region.
+    return entity if entity is not None and entity.kind == "bucket" else str(value)
+
+
+def place_of(owner: Resource) -> Hashable:
+    """Return a key that is equal for two resources only if they are in one account and region."""
+    region = placement_of(owner).region
+    return owner.provider, object() if isinstance(region, Derived) else str(region)
+
+
+def references_to(entity: Entity, field: Field, wanted: Form, catalogue: EntityCatalogue) -> list[Reference]:
+    """Return the reference to an entity in a field, or nothing if its form is unknown."""
+    given = _form_of(entity, field, catalogue)
+    return [Reference(field.at, entity.kind, given, wanted)] if given else []
+
+
+def _form_of(entity: Entity, field: Field, catalogue: EntityCatalogue) -> Form | None:
+    """Return the form in which a field names an entity, or None if the form is unknown.
+
+    ``invoke`` is the ARN with which API Gateway calls a function, such as ``aws_lambda_function.api.invoke_arn``.
+    """
+    value = field.text
+    if not value or isinstance(value, Derived):
+        return None
+    if re.fullmatch(r"\$\{(?:[\w.-]+\.)?aws_lambda_(?:function|alias)\.[\w.-]+\.(?:qualified_)?invoke_arn\}", value):
+        return "invoke"
+    text = catalogue.expand(value)
+    if text.startswith("arn:"):
+        return "arn"
+    if text.startswith("https://sqs."):
+        return "url"
+    # Other text may be a stand-in that a script replaces before the deployment.
+    is_definite = "${" not in value or entity.address in "".join(REFERENCE.findall(value))
+    if not entity.is_external and is_definite and text == entity.name != entity.arn:
+        return "name"
+    return None

@@ -4,48 +4,67 @@ The Terraform and CloudFormation readers both extend `LinkReader`. In each metho
 the link. `entry` is the mapping inside it that has the link's settings, or None if the resource has them itself. A
 *claim* records something of which AWS keeps only one, such as a target id, so that two declarations of it can be
 reported.
+
+Keeps the keys in the URL of an HTTP subscription out of names and excerpts.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Hashable, Sequence
+from collections.abc import Hashable, Iterable, Sequence
 from typing import Any, Literal, NamedTuple
 
 from momlint.base.phrasing import phrase
 from momlint.readers.formats.resources import Attribute, Attributes, Resource
 from momlint.readers.formats.strings import Derived, LocatedString
 from momlint.readers.products.aws.arns import arn_of, kind_of
-from momlint.readers.products.aws.doubts import narrower
+from momlint.readers.products.aws.existence import narrower
 from momlint.readers.products.aws.filters.model import FilterScope, is_placeholder
 from momlint.readers.products.aws.filters.parsing import MalformedPattern, parse_pattern
 from momlint.readers.products.aws.model import (
     AwsFilter,
     AwsLink,
     Entity,
+    Form,
     Kind,
+    Number,
+    SlotClaim,
+    TextSetting,
     is_unknown,
 )
+from momlint.readers.products.aws.packaging.attributes import (
+    Field,
+    document,
+    doubt_of,
+    first_block,
+    outside_values,
+    place_in,
+    plain,
+    texts,
+)
 from momlint.readers.products.aws.packaging.branches import branches_of
-from momlint.readers.products.aws.packaging.bucket_openings import open_awaited_buckets
-from momlint.readers.products.aws.packaging.buckets import object_filter, read_buckets
-from momlint.readers.products.aws.packaging.claims import key_of
+from momlint.readers.products.aws.packaging.buckets import object_filter, open_awaited_buckets, read_buckets
 from momlint.readers.products.aws.packaging.entity_settings import (
     bus_key,
     bus_setting,
+    key_of,
     number_of,
     read_entity_settings,
+    references_to,
 )
-from momlint.readers.products.aws.packaging.fields import Field, doubt_of
 from momlint.readers.products.aws.packaging.reader import NODES, Reader
-from momlint.readers.products.aws.packaging.references import references_to
-from momlint.readers.products.aws.packaging.values import document, first_block, outside_values, place_in, plain, texts
-from momlint.readers.products.aws.packaging.webhooks import mark_webhook, without_paths
-from momlint.readers.products.aws.settings import Form, Number, SlotClaim, TextSetting
+from momlint.source.credentials import mark_value
+from momlint.source.decoding import Text
 from momlint.source.values import Invalid
 
 _PROTOCOLS: dict[str, Kind] = {"sqs": "queue", "lambda": "function"}
 _INPUTS = ("Input", "InputPath", "InputTransformer")
+
+#: Matches a URL after its scheme. In ``https://example.com/hook?key=1``, the groups are ``example.com`` and
+#: ``hook?key=1``.
+_AFTER_HOST = re.compile(r"(?<=://)([^/?\s]*+)[/?](\S*+)")
+#: A part of a path or query that is too long for a word, or that mixes letters and digits.
+_KEY = re.compile(r"[\w+%-]{16,}+|(?=[\w+%-]*?\d)(?=[\w+%-]*?[^\W\d])[\w+%-]{6,}+")
 
 
 class EnabledRule(NamedTuple):
@@ -337,3 +356,22 @@ class LinkReader(Reader):
             self._reject(place_in(field.value, field.at, error.path), "filter", error.why)
             pattern = parse_pattern("${filter}", scope)
         return AwsFilter(pattern, reads, field.at, outside_values(field.value, field.at))
+
+
+def mark_webhook(url: str, texts: Iterable[Text]) -> None:
+    """Mark the path and query of a URL as a credential, and also each key in them, which a variable may supply."""
+    match = _AFTER_HOST.search(url)
+    if match is None:
+        return
+    texts = list(texts)
+    known = re.sub(r"\$\{[^{}]*\}", " ", match[2])
+    secrets = _KEY.findall(known)
+    if re.search(r"[/?=]", match[2]):
+        secrets.append(match[2])
+    for secret in secrets:
+        mark_value(secret, texts)
+
+
+def without_paths(name: str) -> str:
+    """Cut each URL in a name after its host. A URL is part of a name if it is a key of ``for_each``."""
+    return _AFTER_HOST.sub(r"\1", name)

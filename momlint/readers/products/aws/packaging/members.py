@@ -18,9 +18,9 @@ from momlint.readers.formats.resource_sets import ResourceSet
 from momlint.readers.formats.resources import REFERENCE, Attribute, Attributes, Resource, strings_in
 from momlint.readers.formats.strings import Derived, LocatedString, placeholder
 from momlint.readers.products.aws.model import AwsStack, Entity, Kind
+from momlint.readers.products.aws.packaging.attributes import text
 from momlint.readers.products.aws.packaging.catalogue import EntityCatalogue
-from momlint.readers.products.aws.packaging.elsewhere import searched_file, suspects_in
-from momlint.readers.products.aws.packaging.values import text
+from momlint.readers.products.aws.packaging.text_search import searched_file, suspects_in
 from momlint.source.values import Invalid
 
 T = TypeVar("T")

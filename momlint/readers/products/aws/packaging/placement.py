@@ -14,7 +14,7 @@ from typing import NamedTuple
 from momlint.readers.formats.resources import Resource
 from momlint.readers.formats.strings import Derived
 from momlint.readers.products.aws.arns import ACCOUNT, REGION, AccountRegion, account_of
-from momlint.readers.products.aws.packaging.values import block, first_block, items, text, texts
+from momlint.readers.products.aws.packaging.attributes import block, first_block, items, text, texts
 
 
 class PlacementSettings(NamedTuple):

@@ -8,10 +8,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from momlint.readers.formats.resources import Attribute, Attributes, Resource, strings_in
+from momlint.readers.products.aws.packaging.attributes import Field, first_block
 from momlint.readers.products.aws.packaging.branches import branches_of, narrowed, under, variants
-from momlint.readers.products.aws.packaging.fields import Field
 from momlint.readers.products.aws.packaging.reader import Reader
-from momlint.readers.products.aws.packaging.values import first_block
 
 
 def possible_mappings(

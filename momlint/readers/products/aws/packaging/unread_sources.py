@@ -2,25 +2,31 @@
 
 A missing local source is always reported, because the repository is then incomplete. A remote source is reported only
 if it receives a topic, queue, bus or function in a form that a link needs.
+
+Finds the Git submodules that are not checked out, and that may hold templates or modules.
 """
 
 from __future__ import annotations
 
+import glob
 import re
 from collections.abc import Iterator
 from typing import Final
 
+from momlint.base.access import Access
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.readers.formats.cloudformation import NESTING
+from momlint.readers.formats.filesystem import exists, open_source, root_of
 from momlint.readers.formats.resource_sets import ResourceSet
 from momlint.readers.formats.resources import REFERENCE, Attribute, Attributes, Resource
 from momlint.readers.formats.strings import LocatedString
 from momlint.readers.products.aws.model import Kind
+from momlint.readers.products.aws.packaging.attributes import text
 from momlint.readers.products.aws.packaging.catalogue import EntityCatalogue
-from momlint.readers.products.aws.packaging.submodules import absent_submodules, holds_infrastructure
-from momlint.readers.products.aws.packaging.values import text
+from momlint.readers.products.aws.symbols import words_in
 from momlint.source.gaps import Effect, gap
+from momlint.source.values import Scalar, join
 
 _ENDS: Final[tuple[Kind, ...]] = ("topic", "queue", "bus", "function")
 _CALLS: Final = re.compile("|".join(("module", *NESTING, ".*::MODULE")))
@@ -44,6 +50,14 @@ _PASSIVE_INPUT: Final = re.compile(
 _FETCH: Final = "fetch it, for example with `git submodule update --init`, or widen the folder with `--root`"
 _CHECK_OUT: Final = "run `git submodule update --init`"
 _OR_REVIEW: Final = "or review its links and then suppress this note"
+
+#: A line of ``.gitmodules`` such as ``path = infra/shared``. The group is the path.
+_PATH = re.compile(r"(?m)^[ \t]*path[ \t]*=[ \t]*(.*\S)")
+#: Words in the path of a submodule that holds infrastructure, and not a library.
+_INFRASTRUCTURE = frozenset(
+    {"cfn", "cloudformation", "deploy", "deployment", "iac", "infra", "infrastructure", "serverless"}
+    | {"stack", "stacks", "template", "templates", "terraform"}
+)
 
 
 def unread_sources(resources: ResourceSet, catalogue: EntityCatalogue) -> Iterator[Problem]:
@@ -133,3 +147,20 @@ def _is_linkable(reference: str, kind: Kind, catalogue: EntityCatalogue) -> bool
     if kind == "bus" and REFERENCE.fullmatch(reference) and (expanded != reference or "bus" in words):
         return True
     return expanded.startswith("arn:") or words.endswith("arn}")
+
+
+def absent_submodules(file: str, access: Access) -> Iterator[Scalar]:
+    """Yield the path of each empty or missing submodule in the repository of a file, located in ``.gitmodules``."""
+    root = root_of(file, access)
+    index = join(root, ".gitmodules")
+    if not exists(access, index):
+        return
+    source = open_source(index, access)
+    for path in _PATH.finditer(source.text.text):
+        if not access.find(f"{glob.escape(join(root, path[1]))}/*"):
+            yield Scalar(path[1], source, *path.span(1))
+
+
+def holds_infrastructure(path: str) -> bool:
+    """Return whether the path of a submodule suggests that it holds templates or modules."""
+    return not _INFRASTRUCTURE.isdisjoint(words_in(path))

@@ -1,7 +1,7 @@
 """Searches the text of a repository for files that may attach a policy to a resource, or send events to a bus.
 
 Such a file becomes the resource's `opening`, which makes a missing grant uncertain. For the files that a run has read,
-`momlint.readers.products.aws.joining.granters` replaces this search with exact results.
+`momlint.readers.products.aws.joining.planning` replaces this search with exact results.
 """
 
 from __future__ import annotations
@@ -19,8 +19,8 @@ from momlint.readers.formats.cloudformation.templates import parse_template
 from momlint.readers.formats.filesystem import root_of
 from momlint.readers.formats.resource_sets import ResourceSet
 from momlint.readers.formats.terraform import MODULE_SUFFIXES
-from momlint.readers.products.aws.admission import refusers
 from momlint.readers.products.aws.model import AwsStack, Entity, Kind
+from momlint.readers.products.aws.permissions import refusers
 from momlint.source.decoding import Text, decode
 from momlint.source.values import Invalid, PackagingFile, Table, Value, folder_of, join, walk
 

@@ -13,11 +13,10 @@ from typing import Final, NamedTuple
 from momlint.base.hosts import is_internal, is_loopback, server_name
 from momlint.base.spelling import closest
 from momlint.model.facts.clients import ClientProtocol, NearbyBroker
+from momlint.readers.products.applications.addresses import AddressSetting, read_servers
 from momlint.readers.products.applications.companions import Companions
-from momlint.readers.products.applications.endpoints import AddressSetting, read_servers
-from momlint.readers.products.applications.keys import words_of
+from momlint.readers.products.applications.keys import key_table, words_of
 from momlint.readers.products.applications.settings import COMMAND, ClientSetting
-from momlint.readers.products.applications.table import key_table
 
 _PORT: Final = re.compile(r":[0-9]{2,5}\b")
 #: These end the key of a host. ``BROKER=rabbitmq`` may instead select a driver.

@@ -2,23 +2,36 @@
 
 Each message needs a group id, and a deduplication id unless the destination derives one from the body. In this module,
 `fifo` is None for a standard queue or topic. Otherwise `fifo.value` is True, or None if the setting is unknown.
+
+Finds the filters of pollers that read the wrong layer of a message. Lambda deletes the messages that do not match.
+
+A filter sees the SQS record. The message is under ``body``, inside SNS's wrapper unless the delivery is raw.
+
+Finds the queues whose retention is shorter than the wait that their own settings give a message (MOM811).
+
+A redrive policy retries a message for its ``maxReceiveCount`` times the visibility timeout. A standard dead-letter
+queue counts the age of a message from its first enqueueing, and a FIFO one from its arrival.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from momlint.base.phrasing import phrase
 from momlint.findings.verdict import Condition
 from momlint.readers.products.aws.losses.assessment import Assessment, fault_at, refusal
 from momlint.readers.products.aws.model import AwsLink, AwsStack, BooleanSetting, Entity, Language
+from momlint.readers.products.aws.wrappers import reading_of
 from momlint.source.values import Scalar
 
 _SUFFIX = ".fifo"
 
+_UNDER_BODY = "put the fields of the message under `body`"
 
-def judge(stack: AwsStack) -> Iterator[tuple[AwsLink, Assessment]]:
+
+def judge_fifo(stack: AwsStack) -> Iterator[tuple[AwsLink, Assessment]]:
     """Check that the target of each link accepts its messages, and that both ends have valid FIFO names."""
     for link in stack.links:
         for end in (link.source, link.target):
@@ -150,3 +163,97 @@ def _refused(link: AwsLink, at: Scalar, why: str, advice: str) -> Assessment:
         why=why,
         fault=replace(fault, data={"source": link.source.title, "target": target}),
     )
+
+
+def judge_pollers(stack: AwsStack) -> Iterator[tuple[AwsLink, Assessment]]:
+    """Check each link from a queue that has a filter."""
+    incoming: dict[Entity, list[AwsLink]] = defaultdict(list)
+    for link in stack.links:
+        incoming[link.target].append(link)
+    for link in stack.links:
+        if link.source.kind != "queue" or link.selector is None:
+            continue
+        if assessment := _outside_record(link) or _outside_wrapper(link, incoming[link.source]):
+            yield link, assessment
+
+
+def _live_alternatives(links: Sequence[AwsLink]) -> int | None:
+    """Count the alternatives of the last link's filter that can match a message sent along `links`.
+
+    Return None if an alternative always matches.
+    """
+    filters = reading_of(links).possible.filters
+    return len(filters[0]) if filters else None
+
+
+def _outside_record(link: AwsLink) -> Assessment | None:
+    """Report a filter that reads fields which an SQS record does not have."""
+    assert link.selector is not None
+    at, remaining, why = link.selector.at, _live_alternatives([link]), phrase("aws-not-in-record")
+    if remaining == 0:
+        message = phrase("aws-dead-filter", owner=link.target.title, why=why)
+        return Assessment(
+            Condition.FILTER, verdict=False, at=at, why=why, fault=fault_at(at, "MOM805", message, _UNDER_BODY)
+        )
+    if remaining is not None and remaining < len(link.selector.pattern.filters[0]):
+        message = phrase("aws-partly-dead-filter", owner=link.target.title, why=why)
+        return Assessment(Condition.FILTER, None, at, why, fault_at(at, "MOM805", message, _UNDER_BODY))
+    return None
+
+
+def _outside_wrapper(link: AwsLink, publishers: Sequence[AwsLink]) -> Assessment | None:
+    """Report a filter for the messages of topics. It may still match what an application sends to the queue."""
+    assert link.selector is not None
+    if not publishers or any(
+        publisher.settings.is_raw is not False or _live_alternatives([publisher, link]) != 0 for publisher in publishers
+    ):
+        return None
+    at, first = link.selector.at, publishers[0]
+    why = phrase("aws-wrapped-by-topic", topic=first.source.title)
+    advice = "switch on raw message delivery, and let the function read the body without SNS's wrapper"
+    message = phrase("aws-filter-misses-wrapper", owner=link.target.title, why=why)
+    return Assessment(Condition.FILTER, None, at, why, fault_at(at, "MOM805", message, advice, (first.at, "not raw")))
+
+
+def judge_retention(stack: AwsStack) -> Iterator[tuple[AwsLink, Assessment]]:
+    """Check each link to a queue that delays its messages, and each redrive policy."""
+    for link in stack.links:
+        for assessment in (_outlasted_by_delay(link), _outlasted_by_retries(link)):
+            if assessment:
+                yield link, assessment
+
+
+def _outlasted_by_delay(link: AwsLink) -> Assessment | None:
+    queue = link.target
+    delay, retention = queue.settings.delay, queue.settings.retention
+    if link.is_dead_letter or delay is None or retention is None or delay.value < retention.value:
+        return None
+    why = phrase("aws-expires-while-delayed", queue=queue.title, retention=retention.value, delay=delay.value)
+    advice = f"raise the retention to more than {delay.value} seconds"
+    fault = fault_at(retention.at, "MOM811", why, advice, (delay.at, "the delay"))
+    return Assessment(Condition.ACCEPT, None, retention.at, why, fault)
+
+
+def _outlasted_by_retries(link: AwsLink) -> Assessment | None:
+    attempts, visibility = link.settings.attempts, link.source.settings.timeout
+    if attempts is None or visibility is None:
+        return None
+    wait = attempts.value * visibility.value
+    queues = [link.source] if link.target.fifo else [link.source, link.target]
+    for queue in queues:
+        retention = queue.settings.retention
+        if retention is None or wait < retention.value:
+            continue
+        if queue is link.source:
+            why = phrase("aws-expires-while-retried", queue=queue.title, retention=retention.value, wait=wait)
+        else:
+            why = phrase("aws-expires-on-arrival", queue=queue.title, retention=retention.value, wait=wait)
+        advice = (
+            f"raise the retention of `{queue.title}` above {wait} seconds, up to 14 days, "
+            "or lower `maxReceiveCount` or the visibility timeout"
+        )
+        related = (attempts.at, f"{attempts.value} attempts"), (visibility.at, f"{visibility.value} seconds each")
+        return Assessment(
+            Condition.ACCEPT, None, retention.at, why, fault_at(retention.at, "MOM811", why, advice, *related)
+        )
+    return None

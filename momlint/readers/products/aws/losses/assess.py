@@ -2,26 +2,18 @@
 
 from __future__ import annotations
 
-from momlint.readers.products.aws.losses import (
-    bucket_events,
-    fifo,
-    pollers,
-    refusals,
-    replacements,
-    retention,
-    service_events,
-)
+from momlint.readers.products.aws.losses import dropped_messages, missing_events, refusals
 from momlint.readers.products.aws.losses.assessment import Assessment
 from momlint.readers.products.aws.model import AwsLink, AwsStack
 
 _KINDS = (
-    refusals.judge,
-    replacements.judge,
-    bucket_events.judge,
-    service_events.judge,
-    pollers.judge,
-    fifo.judge,
-    retention.judge,
+    refusals.judge_refusals,
+    refusals.judge_replacements,
+    missing_events.judge_bucket_events,
+    missing_events.judge_service_events,
+    dropped_messages.judge_pollers,
+    dropped_messages.judge_fifo,
+    dropped_messages.judge_retention,
 )
 
 

@@ -9,10 +9,9 @@ from typing import Final
 from momlint.model.facts.clients import ClientProtocol, NameKind
 from momlint.model.network.users import Credentials
 from momlint.readers.formats.model import Trigger
+from momlint.readers.products.applications.addresses import ServerAddress, read_servers
 from momlint.readers.products.applications.companions import ClientConnection, ConnectionTarget, agreed
-from momlint.readers.products.applications.containers import BrokerUsage
-from momlint.readers.products.applications.endpoints import ServerAddress, read_servers
-from momlint.readers.products.applications.names import UsedName, split_names
+from momlint.readers.products.applications.containers import BrokerUsage, UsedName, split_names
 from momlint.readers.products.java_security import shown
 from momlint.source.origin import Sourced
 from momlint.source.template_variables import unknown_names

@@ -9,7 +9,7 @@ here:
 - `_as_linked_role`: a service uses its service-linked role, which only a denial can stop.
 
 A *poll* is a link on which a function reads a queue. A *doubt* is the unknown value that decides whether a resource
-exists (see `momlint.readers.products.aws.doubts`). An *opening* is a file or resource that may add a grant which
+exists (see `momlint.readers.products.aws.existence`). An *opening* is a file or resource that may add a grant which
 momlint cannot see.
 """
 
@@ -22,10 +22,9 @@ from typing import Literal, NamedTuple, TypeAlias
 from momlint.base.phrasing import phrase
 from momlint.readers.formats.verdicts import Verdict, all_of, any_of, negated
 from momlint.readers.products.aws.arns import ACCOUNT, account_of
-from momlint.readers.products.aws.conditions import EVENTS, IamRequest
-from momlint.readers.products.aws.doubts import entails, excludes, guard_of, narrower
+from momlint.readers.products.aws.existence import entails, excludes, guard_of, narrower
 from momlint.readers.products.aws.model import AwsLink, AwsService, AwsStack, Entity, IamPolicy, Kind
-from momlint.readers.products.aws.policies import LOGS, PolicyDecision, agreed, decide
+from momlint.readers.products.aws.policies import EVENTS, LOGS, IamRequest, PolicyDecision, agreed, decide
 from momlint.source.values import Scalar
 
 ACTIONS: dict[Kind, str] = {
