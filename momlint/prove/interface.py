@@ -18,8 +18,13 @@ from momlint.prove.options import Acceptance, EngineChoice
 if TYPE_CHECKING:
     from momlint.model.custom_rules.records import CustomRule
     from momlint.model.topology.load import LoadedTopology
+
 #: Recovery tables by URL, in the analyser's own format.
 Tables: TypeAlias = Mapping[str, Any]
+
+
+#: The share of the time limit for a search that only widens a claim. The verdict names one that exceeds it.
+WIDER_SEARCH_SHARE = 1 / 6
 
 
 class FleetServices(NamedTuple):

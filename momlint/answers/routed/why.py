@@ -42,7 +42,7 @@ from momlint.model.topology.uplinks import hub_routed
 from momlint.prove.routed.graph.latency import followed_path
 from momlint.prove.routed.next_hops.build import build, build_overlay
 from momlint.prove.routed.next_hops.routing import entry, shortest_hops, with_routes
-from momlint.rules.wording import ConfigLine, Lines
+from momlint.rules.config_lines import ConfigLine, Lines
 from momlint.solvers.sessions import SolverLimits
 from momlint.solvers.with_z3 import CoreSolver
 

@@ -20,16 +20,10 @@ from momlint.model.bridged.requirements import requirements_of
 from momlint.model.opened import Opened, gaps, real_location
 from momlint.model.topology.load import LoadedTopology
 from momlint.model.topology.resolved import Topology
-from momlint.prove.certificates.bridged.deliveries import (
-    PathChecker,
-    check_deliveries,
-    check_domains,
-    check_stores,
-    proved_domains,
-    proved_stores,
-)
+from momlint.prove.certificates.bridged.deliveries import PathChecker, check_deliveries
 from momlint.prove.certificates.bridged.loops import Unproved, check_proof
 from momlint.prove.certificates.bridged.making import prove
+from momlint.prove.certificates.bridged.stores import check_domains, check_stores, proved_domains, proved_stores
 from momlint.prove.certificates.digests import digest, seen_from
 from momlint.readers.inputs.discovery.discover import discover
 from momlint.readers.interface import has_unmirrored_cluster

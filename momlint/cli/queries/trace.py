@@ -18,7 +18,7 @@ from momlint.cli.queries.query import FlowQuery, QueryArguments
 from momlint.cli.queries.routed_failures import selected_scenario
 from momlint.cli.queries.routed_parts import Distribution, choice_data
 from momlint.cli.queries.topic_paths import subscribers_of, trace_topic
-from momlint.rules.wording import Lines
+from momlint.rules.config_lines import Lines
 from momlint.tools.flow.wording import (
     describe_choices,
     describe_end,

@@ -32,7 +32,7 @@ from momlint.cli.queries.routed_parts import Distribution, choice_data, tie_data
 from momlint.model.failures import Scenario
 from momlint.model.topology.takeover import split_brokers
 from momlint.report.changes import describe_overruns, overrun_object
-from momlint.rules.wording import ConfigLine, Lines
+from momlint.rules.config_lines import ConfigLine, Lines
 from momlint.run import settings
 from momlint.tools.flow.wording import describe_choices, describe_exemption, describe_moves, describe_ties
 

@@ -44,12 +44,12 @@ from momlint.prove.bridged.specifications.checking import (
 )
 from momlint.prove.bridged.specifications.paths import CopyStates, PathModel, SpecMessage
 from momlint.prove.conclusions import Checked, Ledger, Unanswered
+from momlint.prove.interface import WIDER_SEARCH_SHARE
 from momlint.prove.temporal import formula_when_tolerated, how_to_limit
 from momlint.rules.bridged.context import BridgedContext, NoAnswer
 from momlint.rules.bridged.wording import named
 from momlint.rules.conclusions import Conclusion, Conclusions, set_aside
 from momlint.rules.specifications import unmet_premise
-from momlint.rules.wording import WIDER_SEARCH_SHARE
 
 
 def check_specifications(context: BridgedContext) -> Conclusions:

@@ -20,7 +20,8 @@ from numpy.typing import NDArray
 
 from momlint.base.phrasing import arrow, counted
 from momlint.model.routed.tables import NEVER
-from momlint.prove.routed.graph.latency import Timings, Weights, weights
+from momlint.prove.routed.graph.availability import Weights, weights
+from momlint.prove.routed.graph.latency import Timings
 from momlint.prove.routed.graph.orders import Order, update_order
 from momlint.prove.routed.graph.transients import MixedLoops, mixed_loops
 from momlint.prove.routed.reductions import replayed

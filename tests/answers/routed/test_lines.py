@@ -9,7 +9,7 @@ import re
 import pytest
 
 from momlint.answers.routed.why import DeliveryExplanation
-from momlint.rules.wording import ConfigLine
+from momlint.rules.config_lines import ConfigLine
 from tests.answers.routed.answers import MODES, answers
 from tests.answers.routed.topologies import Mode, Topology, random_topology
 from tests.support.budget import SCALE

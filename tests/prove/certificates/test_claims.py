@@ -15,8 +15,10 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from momlint.model.topology import Topology, load_source
-from momlint.prove.certificates.routed.checker import CheckerInput, States, check_record, verify
+from momlint.prove.certificates.routed.checker import check_record
+from momlint.prove.certificates.routed.costs import verify
 from momlint.prove.certificates.routed.form import LEGACY_CLAIMS, InvalidCertificate, read_potentials
+from momlint.prove.certificates.routed.inputs import CheckerInput, States
 from momlint.prove.certificates.routed.making import claims
 from momlint.prove.routed.next_hops.build import build_overlay
 from momlint.source import read_source
@@ -334,7 +336,7 @@ def test_every_claim_is_required() -> None:
 
 def test_a_null_claim_is_required_too(monkeypatch: pytest.MonkeyPatch) -> None:
     """`unspoken` is null if there are too many states. That differs from a missing claim."""
-    monkeypatch.setattr("momlint.prove.certificates.routed.checker._MAX_TOLERATED", 1)
+    monkeypatch.setattr("momlint.prove.certificates.routed.inputs._MAX_TOLERATED", 1)
     model = Model(2, [(0, 1, "1", False)], tolerate=(1, 0, 0))
     data = made(model)
     assert data["claims"]["unspoken"] is None

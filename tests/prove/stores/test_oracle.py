@@ -11,7 +11,7 @@ import pytest
 from momlint.model.bridged.form import net_of
 from momlint.model.facts.stores import majority
 from momlint.model.topology.resolved import Tolerate
-from momlint.prove.certificates.bridged.deliveries import proved_stores
+from momlint.prove.certificates.bridged.stores import proved_stores
 from momlint.prove.interface import Request
 from momlint.rules.bridged.analyser import check_only_requirements
 from tests.prove.stores import oracle

@@ -10,7 +10,7 @@ import pytest
 from momlint.model.bridged.form import net_of
 from momlint.model.facts.stores import Racks, StoreSetting
 from momlint.model.topology.resolved import Tolerate
-from momlint.prove.certificates.bridged.deliveries import proved_stores
+from momlint.prove.certificates.bridged.stores import proved_stores
 from tests.prove.bridged.certifying import edit_record
 from tests.prove.stores import oracle
 from tests.prove.stores.networks import TOPIC, Network, cluster, location, topic

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from momlint.prove.routed.graph.latency import weights
+from momlint.prove.routed.graph.availability import weights
 from momlint.rules.routed.reports import explain_availability, served
 from tests.rules.routed.timed_topologies import CHANCES, Reference, context_of, random_text
 from tests.support.budget import seeds

@@ -160,7 +160,7 @@ def test_temporal_model_agrees_on_client_placement() -> None:
     """One step after a failure, `momlint.prove.routed.specifications.checking` puts clients on the same brokers as `placed`."""
     from momlint.model.formulas.syntax import ClientAttached
     from momlint.model.formulas.vocabulary import names_of
-    from momlint.prove.routed.specifications.formulas import Takeover
+    from momlint.prove.routed.specifications.failover_model import Takeover
 
     context = context_of(THREE)
     model = Takeover(names_of(context.topology))

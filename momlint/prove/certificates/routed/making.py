@@ -20,7 +20,7 @@ from momlint.model.routed.form import NO_HOP, Keys, Overlay, limit_entries
 from momlint.model.routed.tables import only_entries, used_entries
 from momlint.model.topology.uplinks import between_hubs, hub_routed
 from momlint.prove.certificates.digests import seen_from
-from momlint.prove.certificates.routed.checker import States, check_record, digest, needed_cells
+from momlint.prove.certificates.routed.checker import check_record, digest
 from momlint.prove.certificates.routed.form import (
     CUT,
     HUBS_ONLY,
@@ -32,6 +32,7 @@ from momlint.prove.certificates.routed.form import (
     pack,
     write_potentials,
 )
+from momlint.prove.certificates.routed.inputs import States, needed_cells
 from momlint.prove.routed.graph.cuts import disconnected_cells
 from momlint.prove.routed.next_hops.build import build, failure_masks
 from momlint.prove.routed.next_hops.costs import Potentials as WalkCosts

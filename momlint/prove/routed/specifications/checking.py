@@ -92,10 +92,10 @@ def decide_spec(
             trace = refute_alternatives(walks, names, formula)
             return result if trace is None else SpecFalse(trace)
         if logic == "ctl":
-            from momlint.prove.routed.specifications.formulas import decide_ctl
+            from momlint.prove.routed.specifications.failover_model import decide_ctl
 
             return decide_ctl(names, formula)
-        from momlint.prove.routed.specifications.formulas import decide_ltl
+        from momlint.prove.routed.specifications.failover_model import decide_ltl
 
         return decide_ltl(names, formula, deadline)
     except GaveUp as reason:

@@ -28,10 +28,10 @@ from momlint.prove.bridged.graph.known_faults import Faults
 from momlint.prove.bridged.loops.causes import suspect_links, with_any_topic
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.prove.conclusions import Ledger
+from momlint.prove.interface import WIDER_SEARCH_SHARE
 from momlint.rules.bridged.context import BridgedContext, NoAnswer
 from momlint.rules.bridged.failures.stage import FailureResults
 from momlint.rules.conclusions import Conclusion, Conclusions
-from momlint.rules.wording import WIDER_SEARCH_SHARE
 
 _HELP = (
     "narrow a filter of the loop, or remove one of its links; if no client ever publishes such a topic, suppress this "

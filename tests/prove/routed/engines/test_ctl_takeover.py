@@ -16,7 +16,7 @@ from momlint.model.formulas.vocabulary import SpecVocabulary, TopicEnds
 from momlint.model.routed.failover_properties import takeover_properties
 from momlint.model.topology.takeover import FailoverTargets
 from momlint.prove.routed.specifications.checking import decide_spec
-from momlint.prove.routed.specifications.formulas import decide_ltl
+from momlint.prove.routed.specifications.failover_model import decide_ltl
 from momlint.solvers.nusmv import run
 from momlint.solvers.routed.smv import OwnSpec, render_takeover
 from tests.prove.routed.engines.nusmv import nusmv

@@ -18,7 +18,7 @@ from momlint.prove.routed.graph.engine import GraphEngine
 from momlint.prove.routed.next_hops.build import build_overlay
 from momlint.prove.routed.next_hops.routing import walk
 from momlint.prove.routed.specifications.checking import decide_spec
-from momlint.prove.routed.specifications.formulas import decide_ltl
+from momlint.prove.routed.specifications.failover_model import decide_ltl
 from momlint.solvers.nusmv import CheckedSpec, run
 from momlint.solvers.routed import SmtEngine
 from momlint.solvers.routed.smv import OwnSpec, SmvEngine, render_addresses, render_overlay, render_takeover
