@@ -1,6 +1,10 @@
-"""States the rule of ``failures.unprotected``, and words its findings, for the routed and the bridged analyser.
+"""Decides which routes a failure exempts, for the routed and the bridged analyser.
 
-The rule judges a route that a tolerated failure leaves without a path. The *core* is the protected brokers that relay.
+A failed broker usually exempts the routes of its own clients. `ClientLosses` finds the exceptions, and `BrokerLosses`
+finds a declared failure that stops some brokers.
+
+The rule of ``failures.unprotected`` judges a route that a tolerated failure leaves without a path. The *core* is the
+protected brokers that relay.
 
 - An end is *unprotected* if the key lists both its home broker and the broker that serves it.
 - A publisher is *cut off* if no path leads from its server to a working broker of the core. A subscriber is cut off if
@@ -9,30 +13,20 @@ The rule judges a route that a tolerated failure leaves without a path. The *cor
   MOM502 if it has none.
 
 `judge_cut` applies it to one route. The analysers apply it to all routes at once, as arrays or as bit sets.
-
-MOM409: reports the clients that lose their whole cluster or their zone, and have no working failover target.
-
-Any other failure of a broker exempts the routes of its own clients. These losses do not, because a design declares its
-members and zones to ask whether the clients survive. ``unprotected`` accepts them.
-
-Finds a declared failure that stops some brokers. A cluster stops only when all its members have failed.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence, Set
-from dataclasses import replace
 from typing import Literal, NamedTuple
 
-from momlint.base.phrasing import counted, joined, listed, phrase, reworded
-from momlint.findings import Affected, Draft, Place, Witness
+from momlint.base.phrasing import joined, phrase, reworded
+from momlint.findings import Place
 from momlint.model.topology.membership import ClusterMembership, declared_members
 from momlint.model.topology.resolved import Colour, Tolerate, Topology
-from momlint.model.topology.short_forms.empty_entries import needless_fallback
 from momlint.model.topology.takeover import ROLES, Role, targets_of
 from momlint.model.topology.tolerated import ToleratedCase
-from momlint.rules.failures import failed_with_targets
 
 
 class RouteEnd(NamedTuple):
@@ -84,36 +78,6 @@ def separate_entries(topology: Topology) -> dict[Place, Sequence[int]]:
     return separate
 
 
-def idle_entry(topology: Topology, place: Place, brokers: Iterable[int]) -> Draft:
-    """Return the note MOM205 for the item at `place`, whose brokers exempt no route."""
-    why = phrase("never-cut-off", brokers=listed([topology.brokers[broker].id for broker in brokers]))
-    help_ = "remove this item, because it would hide a later loss of redundancy"
-    return needless_fallback(place, "unprotected", why, help_)
-
-
-def core_cut(topology: Topology, place: Place, words: str, failed: Sequence[str], route: tuple[int, int]) -> Draft:
-    """Return MOM510 for the `failed` elements, which `words` describes. The first of them is at `place`."""
-    source, destination = (topology.brokers[end].id for end in route)
-    condition = phrase("if-fails", failed=words) if len(failed) == 1 else phrase("if-fail-together", failed=words)
-    return Draft(
-        "MOM510",
-        place,
-        phrase("cut-beyond-uplink", how=condition, source=source, destination=destination),
-        "add a redundant path, or list the hub under `failures.unprotected` if it may be cut off with its sites",
-        label="`unprotected` would hide this failure",
-        witness=Witness(source=source, destination=destination, cut=tuple(failed)),
-        data={"elements": tuple(failed)},
-    )
-
-
-def with_uplink_advice(help_: str, isolated: Sequence[str]) -> str:
-    """Extend the help of MOM502. `isolated` names the ends of its route that have lost their last link."""
-    if not isolated:
-        return help_
-    names = " or ".join(f"`{name}`" for name in isolated)
-    return f"{help_}; if {names} may be cut off, list it under `failures.unprotected`"
-
-
 class RouteEnds(NamedTuple):
     """The brokers of the clients of the entry with a `key`. None stands for ``subscriptions``."""
 
@@ -122,8 +86,23 @@ class RouteEnds(NamedTuple):
     subscribers: Sequence[int]
 
 
+class LostClients(NamedTuple):
+    """The clients with one `role` that a `loss` leaves without a broker."""
+
+    #: Their broker, and then its failover targets.
+    down: tuple[int, ...]
+    role: Role
+    loss: Colour | Loss
+    #: The keys of their entries of ``topics``.
+    keys: tuple[str, ...]
+
+
 class ClientLosses:
-    """Finds the losses without an exemption, in the scenarios and the ``tolerate`` of one topology."""
+    """Finds the losses without an exemption, in the scenarios and the ``tolerate`` of one topology.
+
+    Any other failure of a broker exempts the routes of its own clients. These losses do not, because a design declares
+    its members and zones to ask whether the clients survive. ``unprotected`` accepts them.
+    """
 
     def __init__(self, topology: Topology) -> None:
         self._topology = topology
@@ -178,8 +157,12 @@ class ClientLosses:
     def _is_unprotected(self, broker: int) -> bool:
         return broker in self._topology.unprotected or self._topology.brokers[broker].id in self._accepted
 
-    def findings(self, routes: Iterable[RouteEnds]) -> Iterator[Draft]:
-        """Yield a finding for each list of failover targets that a loss exhausts, and for each missing list."""
+    def is_cluster(self, broker: int) -> bool:
+        """Return whether the file declares the members of a broker, or their sites."""
+        return broker in self._members
+
+    def lost_clients(self, routes: Iterable[RouteEnds]) -> Iterator[LostClients]:
+        """Yield a record for each list of failover targets that a loss exhausts, and for each missing list."""
         topology = self._topology
         if not (self._members or self._zones) or not topology.incomplete <= {"topics", "specs", "links"}:
             return
@@ -199,81 +182,9 @@ class ClientLosses:
             loss = self.loss((*down, *self._peers.get(broker, ())))
             if loss is not None:
                 topics = tuple(dict.fromkeys(key for key in of_clients if key is not None))
-                yield replace(self._finding(down, role, loss), affected=Affected(topics))
+                yield LostClients(down, role, loss, topics)
 
-    def _finding(self, down: Sequence[int], role: Role, loss: Colour | Loss) -> Draft:
-        topology = self._topology
-        broker = topology.brokers[down[0]]
-        colour = None
-        zones: list[str] = []
-        whole_cut: tuple[str, ...] = ()
-        if isinstance(loss, Colour):
-            colour = loss.name
-            when = phrase("in-colour", colour=colour)
-        else:
-            when, whole_cut = self._losses.when(loss), self._losses.names(loss)
-            zones = [topology.groups[group].name for group in loss.groups if topology.groups[group].noun == "zone"]
-        data = {"zones": tuple(zones)} if zones else {}
-        if len(down) > 1:
-            clients = topology.takeover[down[0]].noun(role)
-            draft = failed_with_targets(topology, down, clients, when=when, colour=colour, whole_cut=whole_cut)
-            return replace(draft, data={**draft.data, **data})
-        if isinstance(loss, Loss) and loss.groups and topology.groups[loss.groups[0]].noun == "cluster":
-            message = phrase("clients-of-lost-cluster", cluster=topology.groups[loss.groups[0]].name)
-        elif down[0] in self._members:
-            message = phrase("clients-lose-cluster", cluster=broker.id, when=when)
-        else:
-            message = phrase("clients-lose-zone", broker=broker.id, when=when)
-        return Draft(
-            "MOM409",
-            broker.place.key,
-            message,
-            f"{self._advice(down[0], loss)}; to accept the loss, list `{broker.id}` under `failures.unprotected`",
-            witness=Witness(colour, cut=(broker.id,), whole_cut=whole_cut),
-            data={"broker": broker.id, **data},
-        )
-
-    def _advice(self, broker: int, loss: Colour | Loss) -> str:
-        topology = self._topology
-        name = topology.brokers[broker].id
-        standby = self._standby(broker)
-        advice = "add a standby that does not fail with it, and name it under `failures.takeover`"
-        if standby is not None:
-            advice = f"name a standby under `failures.takeover`, as in `{name}: [{topology.brokers[standby].id}]`"
-        if broker not in self._members or isinstance(loss, Colour):
-            return advice
-        # A majority must outlast the largest tolerated failure.
-        cases = (topology.tolerate or Tolerate()).cases
-        places = 2 * max(case.size - case.links.most for case in cases) + 1
-        server = next((cluster.server_noun for cluster in topology.clusters if name in cluster.nodes), "broker")
-        if not loss.groups:
-            return f"give `{name}` {counted(places, server)}, or {advice}"
-        noun = topology.groups[loss.groups[0]].noun
-        if noun == "cluster":
-            return advice
-        spreading = f"spread the {server}s of `{name}` evenly over {counted(places, noun)}"
-        if self._holds_only_origin(broker, standby):
-            advice += (
-                f", and set the `placement` of its streams to a cluster over {counted(places, noun)}, because "
-                "`takeover` moves no stream"
-            )
-            return f"{spreading}, or {advice}"
-        # Clusters usually span zones, and fail over between sites.
-        return f"{advice}, or {spreading}" if noun == "site" else f"{spreading}, or {advice}"
-
-    def _holds_only_origin(self, broker: int, standby: int | None) -> bool:
-        """Return whether a cluster has a JetStream stream, and its standby can have none for the same subject."""
-        topology = self._topology
-        name = topology.brokers[broker].id
-        if not topology.clustering.has_origins:
-            return False
-        if not any(cluster.name == name and cluster.stores for cluster in topology.clusters):
-            return False
-        return not any(
-            {link.tail, link.head} == {broker, standby} and link.kind != "gateway" for link in topology.links
-        )
-
-    def _standby(self, broker: int) -> int | None:
+    def standby(self, broker: int) -> int | None:
         """Return a neighbour that never fails with a broker. Prefer one that gets its messages."""
         links = self._topology.links
         neighbours = [link.head for link in links if link.tail == broker]
@@ -296,7 +207,10 @@ class Loss(NamedTuple):
 
 
 class BrokerLosses:
-    """Searches the failures of one topology for one that stops all brokers in `down`, and spares the broker `up`."""
+    """Searches the failures of one topology for one that stops all brokers in `down`, and spares the broker `up`.
+
+    A cluster stops only when all its members have failed.
+    """
 
     def __init__(self, topology: Topology) -> None:
         self._topology = topology
@@ -406,3 +320,13 @@ class BrokerLosses:
             if complete is not None:
                 return complete
         return None
+
+
+class CutRoutes(NamedTuple):
+    """The routes of a topic from some publishers to one subscriber. `topic` is None if there are no topics."""
+
+    topic: str | None
+    publishers: tuple[str, ...]
+    subscriber: str
+    #: The keys of the entries of ``topics`` that require the routes, unless `topic` is that key.
+    entries: tuple[str, ...] | None = None

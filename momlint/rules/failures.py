@@ -1,14 +1,13 @@
-"""Builds MOM506, for a failure scenario that leaves no path between a working publisher and a working subscriber.
+"""Words the findings about failures that the routed and the bridged analyser share.
 
-Builds the findings for failures that leave no required route (MOM503) or no failover target (MOM409).
+    MOM205   an item of ``failures.unprotected`` exempts no route
+    MOM409   some clients have no working failover target
+    MOM503   a scenario or ``tolerate`` leaves no required route
+    MOM506   a scenario leaves no path between a working publisher and a working subscriber
+    MOM510   a tolerated failure cuts a route beyond an unprotected uplink
+    MOM511   a route depends on a broker without a zone or site
 
-Builds MOM511 for the brokers without a zone or site on which a route depends.
-
-``tolerate: {sites: 1}`` fails the brokers of each site together. A broker without a site would never fail, although it
-runs somewhere. That does not matter for a route's own ends, whose loss exempts the route. It matters for a relay, and
-for the standby that replaces an end.
-
-Builds MOM603 for the latency limits whose routes may take a link without a latency.
+It also words MOM603, for the latency limits whose routes may take a link without a latency.
 """
 
 from __future__ import annotations
@@ -16,14 +15,16 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, TypeAlias
 
 from momlint.base.phrasing import counted, listed, phrase
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
 from momlint.findings.routes import RouteSet
 from momlint.model.topology.resolved import Colour, Link, Tolerate, Topic, Topology
 from momlint.model.topology.service_levels import ServiceLevel, service_levels
+from momlint.model.topology.short_forms.empty_entries import needless_fallback
 from momlint.model.topology.takeover import ROLES, Role, targets_of
+from momlint.prove.exemptions import BrokerLosses, ClientLosses, CutRoutes, Loss, RouteEnds
 from momlint.rules.wording import outside_sites, outside_zones
 
 #: The message describes this many groups of routes, and counts the rest.
@@ -38,16 +39,6 @@ MAX_FINDINGS: Final = 20
 
 #: A finding locates this many links.
 _MAX_RELATED: Final = 5
-
-
-class CutRoutes(NamedTuple):
-    """The routes of a topic from some publishers to one subscriber. `topic` is None if there are no topics."""
-
-    topic: str | None
-    publishers: tuple[str, ...]
-    subscriber: str
-    #: The keys of the entries of ``topics`` that require the routes, unless `topic` is that key.
-    entries: tuple[str, ...] | None = None
 
 
 def cut_colour(colour: Colour, cuts: Sequence[CutRoutes]) -> Draft:
@@ -186,7 +177,12 @@ def empty_tolerance(topology: Topology) -> Draft:
 
 
 def unlocated_relays(topology: Topology, find_relays: FindRelays) -> Iterator[Draft]:
-    """Yield one finding for each written broker and missing key."""
+    """Yield one finding for each written broker and missing key.
+
+    ``tolerate: {sites: 1}`` fails the brokers of each site together. A broker without a site would never fail, although
+    it runs somewhere. That does not matter for a route's own ends, whose loss exempts the route. It matters for a
+    relay, and for the standby that replaces an end.
+    """
     for key in ("zone", "site"):
         levels = [level for level in service_levels(topology) if _loses(level.tolerate, key)]
         if brokers := _without(topology, key) if levels else set():
@@ -259,3 +255,119 @@ def unmeasured_budgets(topics: Sequence[Topic], links: Sequence[Link]) -> Iterat
         affected=Affected(names),
         data={"topics": tuple(sorted(names))},
     )
+
+
+def idle_entry(topology: Topology, place: Place, brokers: Iterable[int]) -> Draft:
+    """Return the note MOM205 for the item at `place`, whose brokers exempt no route."""
+    why = phrase("never-cut-off", brokers=listed([topology.brokers[broker].id for broker in brokers]))
+    help_ = "remove this item, because it would hide a later loss of redundancy"
+    return needless_fallback(place, "unprotected", why, help_)
+
+
+def core_cut(topology: Topology, place: Place, words: str, failed: Sequence[str], route: tuple[int, int]) -> Draft:
+    """Return MOM510 for the `failed` elements, which `words` describes. The first of them is at `place`."""
+    source, destination = (topology.brokers[end].id for end in route)
+    condition = phrase("if-fails", failed=words) if len(failed) == 1 else phrase("if-fail-together", failed=words)
+    return Draft(
+        "MOM510",
+        place,
+        phrase("cut-beyond-uplink", how=condition, source=source, destination=destination),
+        "add a redundant path, or list the hub under `failures.unprotected` if it may be cut off with its sites",
+        label="`unprotected` would hide this failure",
+        witness=Witness(source=source, destination=destination, cut=tuple(failed)),
+        data={"elements": tuple(failed)},
+    )
+
+
+def with_uplink_advice(help_: str, isolated: Sequence[str]) -> str:
+    """Extend the help of MOM502. `isolated` names the ends of its route that have lost their last link."""
+    if not isolated:
+        return help_
+    names = " or ".join(f"`{name}`" for name in isolated)
+    return f"{help_}; if {names} may be cut off, list it under `failures.unprotected`"
+
+
+def lost_client_findings(topology: Topology, routes: Iterable[RouteEnds]) -> Iterator[Draft]:
+    """Yield MOM409 for the clients of some routes that lose their whole cluster or their zone."""
+    clients = ClientLosses(topology)
+    wording = None
+    for down, role, loss, keys in clients.lost_clients(routes):
+        wording = wording or _LostClientWording(topology, clients)
+        yield replace(wording.finding(down, role, loss), affected=Affected(keys))
+
+
+class _LostClientWording:
+    def __init__(self, topology: Topology, clients: ClientLosses) -> None:
+        self._topology, self._clients, self._losses = topology, clients, BrokerLosses(topology)
+
+    def finding(self, down: Sequence[int], role: Role, loss: Colour | Loss) -> Draft:
+        topology = self._topology
+        broker = topology.brokers[down[0]]
+        colour = None
+        zones: list[str] = []
+        whole_cut: tuple[str, ...] = ()
+        if isinstance(loss, Colour):
+            colour = loss.name
+            when = phrase("in-colour", colour=colour)
+        else:
+            when, whole_cut = self._losses.when(loss), self._losses.names(loss)
+            zones = [topology.groups[group].name for group in loss.groups if topology.groups[group].noun == "zone"]
+        data = {"zones": tuple(zones)} if zones else {}
+        if len(down) > 1:
+            clients = topology.takeover[down[0]].noun(role)
+            draft = failed_with_targets(topology, down, clients, when=when, colour=colour, whole_cut=whole_cut)
+            return replace(draft, data={**draft.data, **data})
+        if isinstance(loss, Loss) and loss.groups and topology.groups[loss.groups[0]].noun == "cluster":
+            message = phrase("clients-of-lost-cluster", cluster=topology.groups[loss.groups[0]].name)
+        elif self._clients.is_cluster(down[0]):
+            message = phrase("clients-lose-cluster", cluster=broker.id, when=when)
+        else:
+            message = phrase("clients-lose-zone", broker=broker.id, when=when)
+        return Draft(
+            "MOM409",
+            broker.place.key,
+            message,
+            f"{self._advice(down[0], loss)}; to accept the loss, list `{broker.id}` under `failures.unprotected`",
+            witness=Witness(colour, cut=(broker.id,), whole_cut=whole_cut),
+            data={"broker": broker.id, **data},
+        )
+
+    def _advice(self, broker: int, loss: Colour | Loss) -> str:
+        topology = self._topology
+        name = topology.brokers[broker].id
+        standby = self._clients.standby(broker)
+        advice = "add a standby that does not fail with it, and name it under `failures.takeover`"
+        if standby is not None:
+            advice = f"name a standby under `failures.takeover`, as in `{name}: [{topology.brokers[standby].id}]`"
+        if not self._clients.is_cluster(broker) or isinstance(loss, Colour):
+            return advice
+        # A majority must outlast the largest tolerated failure.
+        cases = (topology.tolerate or Tolerate()).cases
+        places = 2 * max(case.size - case.links.most for case in cases) + 1
+        server = next((cluster.server_noun for cluster in topology.clusters if name in cluster.nodes), "broker")
+        if not loss.groups:
+            return f"give `{name}` {counted(places, server)}, or {advice}"
+        noun = topology.groups[loss.groups[0]].noun
+        if noun == "cluster":
+            return advice
+        spreading = f"spread the {server}s of `{name}` evenly over {counted(places, noun)}"
+        if self._holds_only_origin(broker, standby):
+            advice += (
+                f", and set the `placement` of its streams to a cluster over {counted(places, noun)}, because "
+                "`takeover` moves no stream"
+            )
+            return f"{spreading}, or {advice}"
+        # Clusters usually span zones, and fail over between sites.
+        return f"{advice}, or {spreading}" if noun == "site" else f"{spreading}, or {advice}"
+
+    def _holds_only_origin(self, broker: int, standby: int | None) -> bool:
+        """Return whether a cluster has a JetStream stream, and its standby can have none for the same subject."""
+        topology = self._topology
+        name = topology.brokers[broker].id
+        if not topology.clustering.has_origins:
+            return False
+        if not any(cluster.name == name and cluster.stores for cluster in topology.clusters):
+            return False
+        return not any(
+            {link.tail, link.head} == {broker, standby} and link.kind != "gateway" for link in topology.links
+        )

@@ -1,4 +1,4 @@
-"""Encodes the availability of a replicated store as a solver query, to cross-check `outages`.
+"""Encodes the availability of a replicated store as a solver query, to cross-check `momlint.prove.stores.outages`.
 
 A `StoreQuery` holds no names, so stores and outages that differ only in names share one query.
 `StoreQuery.reduced` drops the interchangeable members of a large cluster that cannot change the answer.
@@ -10,7 +10,6 @@ from collections import Counter
 from typing import NamedTuple
 
 from momlint.base.rendering import template
-from momlint.prove.stores.outages import CopyPlacement, Outage
 
 #: A query with more units than this is reduced.
 _MOST_UNITS = 30
@@ -80,41 +79,3 @@ class StoreQuery(NamedTuple):
     def script(self) -> str:
         """Return a script that has a model if some placement and failure stop the store."""
         return template("smt/stores.smt2.j2").render(self._asdict(), is_everywhere=self.is_everywhere)
-
-
-def shape_of(placement: CopyPlacement, copies: int, needs: int, outage: Outage) -> StoreQuery:
-    """Return the query about a store with some `copies`, of which a write `needs` some."""
-    members = set(placement.concerned)
-    own_members = set(placement.members)
-    zones = {name: number if zone[1:] else 0 for number, zone in enumerate(placement.zones, 1) for name in zone}
-    # A failure outside the cluster matters only if it competes with the members for the budget.
-    is_fixed = not outage.most_groups and outage.among is None and outage.brokers == len(outage.given)
-    given = outage.given & members if is_fixed else outage.given
-    names = members | given
-    concerned = [group for group in outage.groups if outage.most_groups and not names.isdisjoint(group.names)]
-    sites = [group.names for group in concerned if group.noun != "group"]
-    groups = [group.names for group in concerned if group.noun == "group"] + sites
-    units = [
-        FailingMember(
-            name in own_members,
-            zones.get(name, -1),
-            name in given,
-            tuple(number for number, group in enumerate(groups) if name in group),
-            tuple(number for number, partition in enumerate(placement.partitions) if name in partition),
-            outage.may_fail_alone(name),
-        )
-        for name in names
-    ]
-    brokers = len(given) if is_fixed else min(outage.brokers, len(names))
-    return StoreQuery(
-        units=tuple(sorted(units)),
-        copies=copies,
-        needs=needs,
-        brokers=brokers,
-        groups=len(groups),
-        most_groups=min(outage.most_groups - outage.most_sites, len(groups)),
-        sites=len(sites),
-        most_sites=min(outage.most_sites, len(sites)),
-        are_racks=placement.are_racks,
-        partitions=len(placement.partitions),
-    )

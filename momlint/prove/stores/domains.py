@@ -1,16 +1,12 @@
 """Decides whether a store survives the loss of machines or zones, or a drain, in every permitted placement.
 
-`judge_store` adds to the search of `layouts` what the files leave open: the numbers of domains, and unknown rules.
+A *domain* is a machine or a zone. A *pool* is a set of members that every rule and the store treat alike.
 
-Answers a `DomainQuery` by counting members.
-
-The search first chooses the lost copies and the failed domains that hold them. It then tries to place the other members
-around them. The members of a pool are interchangeable, so it handles only their numbers.
-
-Turns the placement rules of a cluster into a query about one store, which `layouts` and the solver both answer.
-
-A *domain* is a machine or a zone. A *pool* is a set of members that every rule and the store treat alike. A query
-refers to pools by number and holds no names, so stores of the same shape share it.
+1. `MemberPools` turns the placement rules of a cluster into a `DomainQuery`, which the search and the solver both
+   answer. A query refers to pools by number and holds no names, so stores of the same shape share it.
+2. The search first chooses the lost copies and the failed domains that hold them. It then tries to place the other
+   members around them. The members of a pool are interchangeable, so it handles only their numbers.
+3. `judge_store` adds what the files leave open: the numbers of domains, and unknown rules.
 """
 
 from __future__ import annotations
@@ -69,36 +65,28 @@ DOMAIN_OF_LABEL: Final[dict[str, DomainKind]] = {
 }
 
 
-def stopping_layout(query: DomainQuery) -> StoppingLayout | None:
-    """Return a placement and a failure that stop the store, with the fewest failed domains, or None."""
-    holders = tuple(size if pool in query.holders else 0 for pool, size in enumerate(query.sizes))
-    tried: set[tuple[Counts, ...]] = set()
-    for failures in range(1, query.failures + 1):
-        for failed in _failed_domains(query, holders, query.lost, failures):
-            if not _may_fail_together(query.inner, failed) or not _fits_racks(query, _added(failed)):
-                continue
-            for lost in _mergers(failed):
-                if lost in tried or not all(_fits_outer(query, counts) for counts in lost):
-                    continue
-                tried.add(lost)
-                dealing = _Dealing()
-                # A domain gets another copy only after every domain has had its turn.
-                if query.follows_domains and (turns := max(map(sum, lost)) - 1):
-                    dealing = _Dealing(query.holders, turns, query.copies)
-                if (domains := _fewest_around(query.sizes, query.outer, lost, dealing)) is not None:
-                    return StoppingLayout(failed, domains)
-    return None
-
-
-layout_for = lru_cache(maxsize=1024)(stopping_layout)
-
-
-def fewest_domains(sizes: Counts, rules: DomainRules) -> int | None:
-    """Return the fewest domains, from `DomainRules.fewest` on, that take all members. None if no number does."""
-    return _fewest_around(sizes, rules, (), _Dealing())
-
-
-domains_for = lru_cache(maxsize=1024)(fewest_domains)
+def judge_store(cluster: Cluster, store: Store, outage: DomainOutage) -> DomainResult:
+    """Return whether a store stays writable. One that is never writable has a failure without members."""
+    if outage.key == "zones" and is_outside_zones(cluster):
+        return DomainResult(assumed=("outside-zones",))
+    if missing := _missing_fact(cluster, store):
+        return missing
+    assert store.copies is not None
+    assert store.needs is not None
+    room = len(store.zones) if store.zones and store.racks is None else len(cluster.holders_of(store))
+    if not max(store.needs, 1) <= store.copies <= room:
+        return DomainResult(DomainFailure(outage.key, ()))
+    if not store.needs:
+        return DomainResult()
+    if store.partitions:
+        parts = (store._replace(holders=holders, copies=len(holders), partitions=()) for holders in store.partitions)
+        results = [judge_store(cluster, part, outage) for part in parts]
+        return max(results, key=lambda part: (part.failure is not None, bool(part.unknown), len(part.assumed)))
+    result = _after_drains(cluster, store, outage) if outage.key == "drains" else _after_loss(cluster, store, outage)
+    # No rule saves a store that stops with one member of each failed domain.
+    if result.failure is None or len(result.failure.members) <= outage.failures:
+        return result
+    return unknown_rule(cluster, store, outage) or _unknown_racks(cluster, store, outage) or result
 
 
 class DomainFailure(NamedTuple):
@@ -195,6 +183,38 @@ class DomainResult(NamedTuple):
         return self.failure is None and not self.unknown
 
 
+def stopping_layout(query: DomainQuery) -> StoppingLayout | None:
+    """Return a placement and a failure that stop the store, with the fewest failed domains, or None."""
+    holders = tuple(size if pool in query.holders else 0 for pool, size in enumerate(query.sizes))
+    tried: set[tuple[Counts, ...]] = set()
+    for failures in range(1, query.failures + 1):
+        for failed in _failed_domains(query, holders, query.lost, failures):
+            if not _may_fail_together(query.inner, failed) or not _fits_racks(query, _added(failed)):
+                continue
+            for lost in _mergers(failed):
+                if lost in tried or not all(_fits_outer(query, counts) for counts in lost):
+                    continue
+                tried.add(lost)
+                dealing = _Dealing()
+                # A domain gets another copy only after every domain has had its turn.
+                if query.follows_domains and (turns := max(map(sum, lost)) - 1):
+                    dealing = _Dealing(query.holders, turns, query.copies)
+                if (domains := _fewest_around(query.sizes, query.outer, lost, dealing)) is not None:
+                    return StoppingLayout(failed, domains)
+    return None
+
+
+layout_for = lru_cache(maxsize=1024)(stopping_layout)
+
+
+def fewest_domains(sizes: Counts, rules: DomainRules) -> int | None:
+    """Return the fewest domains, from `DomainRules.fewest` on, that take all members. None if no number does."""
+    return _fewest_around(sizes, rules, (), _Dealing())
+
+
+domains_for = lru_cache(maxsize=1024)(fewest_domains)
+
+
 def domain_outages(tolerate: Tolerate | None) -> list[DomainOutage]:
     """Return an outage for each of ``machines``, ``zones`` and ``drains`` that is required."""
     if tolerate is None:
@@ -206,30 +226,6 @@ def domain_outages(tolerate: Tolerate | None) -> list[DomainOutage]:
 def any_member(cluster: Cluster, members: Collection[str]) -> Store:
     """Return a store that stops only when all of some members have failed."""
     return Store("", "cluster", cluster.location, copies=len(members), holders=tuple(members), holds_nothing=True)
-
-
-def judge_store(cluster: Cluster, store: Store, outage: DomainOutage) -> DomainResult:
-    """Return whether a store stays writable. One that is never writable has a failure without members."""
-    if outage.key == "zones" and is_outside_zones(cluster):
-        return DomainResult(assumed=("outside-zones",))
-    if missing := _missing_fact(cluster, store):
-        return missing
-    assert store.copies is not None
-    assert store.needs is not None
-    room = len(store.zones) if store.zones and store.racks is None else len(cluster.holders_of(store))
-    if not max(store.needs, 1) <= store.copies <= room:
-        return DomainResult(DomainFailure(outage.key, ()))
-    if not store.needs:
-        return DomainResult()
-    if store.partitions:
-        parts = (store._replace(holders=holders, copies=len(holders), partitions=()) for holders in store.partitions)
-        results = [judge_store(cluster, part, outage) for part in parts]
-        return max(results, key=lambda part: (part.failure is not None, bool(part.unknown), len(part.assumed)))
-    result = _after_drains(cluster, store, outage) if outage.key == "drains" else _after_loss(cluster, store, outage)
-    # No rule saves a store that stops with one member of each failed domain.
-    if result.failure is None or len(result.failure.members) <= outage.failures:
-        return result
-    return unknown_rule(cluster, store, outage) or _unknown_racks(cluster, store, outage) or result
 
 
 def is_outside_zones(cluster: Cluster) -> bool:
@@ -736,3 +732,12 @@ def _most_pods(pods: int, domains: int, max_skew: int, chosen: int) -> int:
     """Return the most pods that `chosen` domains hold if none has more than `max_skew` above the emptiest."""
     others = max(domains - chosen, 0)
     return max(min(chosen * (emptiest + max_skew), pods - others * emptiest) for emptiest in range(pods // domains + 1))
+
+
+def endless_drains(placement: Placement) -> Iterator[tuple[DisruptionBudget, DisruptionBudget | None]]:
+    """Yield each budget that blocks an eviction, with the other budget that selects its pod if that is the cause."""
+    budgets = sorted(placement.budgets, key=lambda budget: not budget.is_generated)
+    for position, budget in enumerate(budgets):
+        other = next((earlier for earlier in budgets[:position] if {*earlier.members} & {*budget.members}), None)
+        if other is not None or (budget.members and budget.evictions <= 0):
+            yield budget, other

@@ -1,17 +1,12 @@
-"""Converts the failures that a topology declares to outages of the members of its clusters.
+"""Finds a failure of cluster members after which a replicated store no longer accepts writes, or loses messages.
 
-Summarises what a store survives, for the commands that describe a deployment without requirements.
+`declared_outages` converts the failures of a topology to outages of members, and `stopping_failure` searches one of
+them. The copies are dealt to the zones of the holders in turn (see `rounds_of`). A failure of every member does not
+count, because the cluster is then a failed broker.
 
-Finds a failure after which a replicated store no longer accepts writes.
-
-The copies are dealt to the zones of the holders in turn (see `rounds_of`). A failure of every member does not count,
-because the cluster is then a failed broker.
-
-Decides whether a store keeps its acknowledged messages when the process or container of one member is recreated.
-
-Lists the failures of cluster members without repeating those that differ only in interchangeable members.
-
-For example, if ``a``, ``b`` and ``c`` hold the same stores, the failure of ``a`` and ``b`` stands for that of any two.
+`after_restart` decides whether a store keeps its acknowledged messages when the process or container of one member is
+recreated. `strength_of` summarises what a store survives, for the commands that describe a deployment without
+requirements.
 """
 
 from __future__ import annotations
@@ -26,6 +21,12 @@ from momlint.model.facts.durability import KEPT, Durability, worst
 from momlint.model.facts.stores import Cluster, ClusterMember, DataFolder, Store, StoreSetting
 from momlint.model.topology.resolved import Tolerate, Topology
 from momlint.model.topology.tolerated import ToleratedCase
+
+
+def declared_outages(topology: Topology) -> list[Outage]:
+    """Return the failures of members that ``tolerate`` and the scenarios cover."""
+    tolerated = [outage_of(topology, case) for case in (topology.tolerate or Tolerate()).cases]
+    return [*tolerated, *(exactly(frozenset(colour.failed_members)) for colour in topology.colours)]
 
 
 def outage_of(topology: Topology, case: ToleratedCase) -> Outage:
@@ -50,10 +51,23 @@ def outage_of(topology: Topology, case: ToleratedCase) -> Outage:
     return Outage(most, most_groups, groups, among=among, most_sites=case.sites.most)
 
 
-def declared_outages(topology: Topology) -> list[Outage]:
-    """Return the failures of members that ``tolerate`` and the scenarios cover."""
-    tolerated = [outage_of(topology, case) for case in (topology.tolerate or Tolerate()).cases]
-    return [*tolerated, *(exactly(frozenset(colour.failed_members)) for colour in topology.colours)]
+def stopping_failure(placement: CopyPlacement, copies: int, needs: int, outage: Outage) -> MemberFailure | None:
+    """Return a failure that leaves a working member but too few copies, with the fewest groups, or None."""
+    spare = spare_copies(copies, needs, placement.room)
+    parts = [*map(placement.of_holders, placement.partitions)] or [placement]
+    for groups, failed, budget in _starts(placement, outage):
+        for part in parts:
+            missing = max(spare + 1 - part.lost(copies, failed), 0)
+            if spare >= copies or missing > budget:
+                continue
+            stopping = _with_further(part, copies, failed, missing, outage)
+            if len(stopping) == len(failed) + missing:
+                return MemberFailure(
+                    members=tuple(member for member in placement.concerned if member in stopping),
+                    groups=tuple(group.name for group in groups),
+                    nouns=tuple(group.noun for group in groups),
+                )
+    return None
 
 
 def processes_of(topology: Topology, brokers: tuple[int, ...]) -> frozenset[str]:
@@ -204,25 +218,6 @@ def spare_copies(copies: int, needs: int, holders: int) -> int:
     if not 0 < copies <= holders:
         return -1
     return copies - needs if needs else holders
-
-
-def stopping_failure(placement: CopyPlacement, copies: int, needs: int, outage: Outage) -> MemberFailure | None:
-    """Return a failure that leaves a working member but too few copies, with the fewest groups, or None."""
-    spare = spare_copies(copies, needs, placement.room)
-    parts = [*map(placement.of_holders, placement.partitions)] or [placement]
-    for groups, failed, budget in _starts(placement, outage):
-        for part in parts:
-            missing = max(spare + 1 - part.lost(copies, failed), 0)
-            if spare >= copies or missing > budget:
-                continue
-            stopping = _with_further(part, copies, failed, missing, outage)
-            if len(stopping) == len(failed) + missing:
-                return MemberFailure(
-                    members=tuple(member for member in placement.concerned if member in stopping),
-                    groups=tuple(group.name for group in groups),
-                    nouns=tuple(group.noun for group in groups),
-                )
-    return None
 
 
 def _with_further(
@@ -399,7 +394,11 @@ def alike(members: Iterable[str], sets: Sequence[Collection[str]]) -> list[list[
 
 
 def choices(classes: Sequence[Sequence[str]], size: int, first: int = 0) -> Iterator[tuple[str, ...]]:
-    """Yield one choice of `size` members for each way to divide that number among the classes from number `first`."""
+    """Yield one choice of `size` members for each way to divide that number among the classes from number `first`.
+
+    For example, if ``a``, ``b`` and ``c`` hold the same stores, the failure of ``a`` and ``b`` stands for that of any
+    two.
+    """
     if not size:
         yield ()
         return

@@ -18,13 +18,12 @@ from momlint.base.errors import ReplayError, TooLarge
 from momlint.checking import undecided_file
 from momlint.checking.large_tables.slices import Check, Slice, SliceResult, check_and_fold
 from momlint.model.bridged.topic_sets import Constrained
-from momlint.prove.bridged.failures.colours import ScenarioPreview
 from momlint.prove.bridged.failures.screening import Risks, Screening, ScreeningTask
 from momlint.prove.bridged.graph.coverage import CoveragePart, PublicationCoverage
 from momlint.prove.bridged.loops.shards import Searcher, Shard, ShardResult
 from momlint.prove.bridged.stores.detours import Previews, StoreTrialResult
 from momlint.rules.bridged.context import SECONDS
-from momlint.rules.bridged.failures.scenarios import Failures
+from momlint.rules.bridged.failures.scenarios import Failures, ScenarioPreview
 from momlint.run.workers.work import BlockWork, Runner, UnitFault, Work
 
 R = TypeVar("R")

@@ -75,7 +75,6 @@ if TYPE_CHECKING:
     from momlint.model.routed.questions import Cases, DestinationQuery, DestinationReport, Survey, Verdict
     from momlint.model.routed.recovery_tables import RecoveryTable
     from momlint.model.topology.resolved import Topology
-    from momlint.prove.bridged.failures.colours import ScenarioPreview
     from momlint.prove.bridged.failures.screening import Risks, Screening
     from momlint.prove.bridged.graph.coverage import CoveragePart, PublicationCoverage
     from momlint.prove.bridged.loops.shards import Shard, ShardResult
@@ -86,7 +85,7 @@ if TYPE_CHECKING:
     from momlint.prove.routed.cases import CutQuery
     from momlint.prove.routed.graph.latency import Timings
     from momlint.prove.routed.reductions import SweepKind, SweepResult
-    from momlint.rules.bridged.failures.scenarios import Failures
+    from momlint.rules.bridged.failures.scenarios import Failures, ScenarioPreview
     from momlint.solvers.sessions import SolverLimits
 
 

@@ -10,12 +10,12 @@ import pytest
 from momlint.model.bridged.form import BridgedNetwork, net_of
 from momlint.model.bridged.scenarios import colours_of, rewired
 from momlint.prove.bridged.deliveries.judge import check_in_batches, check_requirements
+from momlint.prove.bridged.failures import failover
 from momlint.prove.bridged.failures.survival import Survival
-from momlint.prove.bridged.graph.known_faults import Faults
 from momlint.prove.bridged.loops.causes import duplicates_of
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.prove.bridged.reductions.regions import Pruner
-from momlint.rules.bridged.failures import failover
+from momlint.rules.bridged.failures.survival import SurvivalFindings
 from tests.prove.bridged.engines import topology_of
 from tests.support.budget import SCALE
 
@@ -75,9 +75,12 @@ def findings(net: BridgedNetwork) -> tuple[list[object], Outcomes]:
     pruner, verdict = Pruner(net), check_requirements(net)
     found: list[object] = []
     for scenario in colours_of(net):
-        found.append(Survival(outcomes, pruner, verdict, []).in_colour(scenario))
-        survival = Survival(outcomes, pruner, verdict, [])
-        found.append(survival.tolerating(scenario, survival.after_tolerated(scenario, survival.requirements)))
+        survival = Survival(outcomes, pruner, verdict)
+        found.append(SurvivalFindings(survival).of_colour(survival.in_colour(scenario)))
+        survival = Survival(outcomes, pruner, verdict)
+        found.append(
+            SurvivalFindings(survival).of_tolerated(scenario, survival.after_tolerated(scenario, survival.requirements))
+        )
     return found, outcomes
 
 
@@ -110,7 +113,7 @@ def test_a_sample_of_twins_changes_no_verdict_of_normal_operation(monkeypatch: p
         net = random_fleet(rng)
         outcomes = Outcomes(net, "graph")
         full = check_requirements(net, requirements=outcomes.listed.required)
-        survival = Survival(outcomes, outcomes.pruner, full, [])
+        survival = Survival(outcomes, outcomes.pruner, full)
         sampled = survival.normally()
         # The last check covers the requirements that no sample has decided.
         decided += checked[-1] < len(survival.requirements)
@@ -144,7 +147,7 @@ def test_a_skipped_scenario_or_move_has_no_new_fault(monkeypatch: pytest.MonkeyP
         outcomes = Outcomes(net, "graph")
         outcomes.find_faults()
         faults = faulty_connections(net)
-        failovers = failover.Failovers(outcomes, Pruner(net), Faults(), 0)
+        failovers = failover.FailoverSearch(outcomes, Pruner(net))
         for scenario in colours_of(net):
             if not failovers.may_add_faults(scenario):
                 skipped["scenarios"] += any(scenario.changed.values())

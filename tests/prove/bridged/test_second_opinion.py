@@ -82,10 +82,10 @@ def all_twins(_, brokers, *__, **___):
 CAUGHT = {
     "filter index": (LEAKING, False, (FilterIndex, "arcs", first_arc)),
     "filter index in a fleet": (LEAKING, True, (FilterIndex, "arcs", first_arc)),
-    "skipped failure": (SHARED_SITE, False, (scenarios, "_is_leaf", lambda *_: True)),
+    "skipped failure": (SHARED_SITE, False, (scenarios, "only_exempts_leaf", lambda *_: True)),
     "twins": (SHARED_SITE, True, (Leaves, "twins", all_twins)),
     "affected brokers": (SHARED_SITE, True, (Pruner, "affected", lambda *_: set())),
-    "subscription": (CHAIN + SUBSCRIBED + ANY_LINK, False, (scenarios, "_is_leaf", lambda *_: True)),
+    "subscription": (CHAIN + SUBSCRIBED + ANY_LINK, False, (scenarios, "only_exempts_leaf", lambda *_: True)),
     "lost race": (RACE, False, (Orders, "missing", lambda *_: None)),
     "second copy": (
         CHAIN + "  - {from: a, to: c, deduplicated: true}\n",

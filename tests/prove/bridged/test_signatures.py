@@ -30,6 +30,7 @@ from momlint.prove.bridged.graph.arrivals import Follower
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.prove.bridged.reductions.topics import Signatures
 from momlint.rules.bridged.deliveries.requirements import requirement_drafts
+from momlint.rules.bridged.failures.survival import SurvivalFindings
 from momlint.rules.bridged.loops import findings
 from tests.prove.bridged.brute import published
 from tests.prove.bridged.engines import topology_of
@@ -61,10 +62,11 @@ def violations(verdict: DeliveryVerdict) -> object:
 def results(estate: dict[str, Any]) -> tuple[DeliveryVerdict, list[object], Counter[str]]:
     """Return the verdict of normal operation, the results of all scenarios, and the reductions."""
     outcomes = Outcomes(net_of(topology_of(json.dumps(estate))), "graph")
-    normal = Survival(outcomes, outcomes.pruner, DeliveryVerdict(outcomes.net), ()).normally()
-    survival = Survival(outcomes, outcomes.pruner, normal, requirement_drafts(replace(normal, lost=[])))
+    normal = Survival(outcomes, outcomes.pruner, DeliveryVerdict(outcomes.net)).normally()
+    survival = Survival(outcomes, outcomes.pruner, normal)
+    findings = SurvivalFindings(survival, requirement_drafts(replace(normal, lost=[])))
     found: list[object] = [normal.routes, violations(normal)]
-    found += [survival.in_colour(scenario) for scenario in colours_of(outcomes.net)]
+    found += [findings.of_colour(survival.in_colour(scenario)) for scenario in colours_of(outcomes.net)]
     for scenario in tolerated(outcomes.net):
         found.append(violations(survival.after_tolerated(scenario, survival.requirements)))
     return normal, found, outcomes.applied
@@ -161,7 +163,7 @@ def test_the_solver_finds_every_failure_although_it_asks_about_one_for_many(monk
     for seed in range(count):
         net = net_of(topology_of(json.dumps(random_estate(random.Random(seed)))))
         by_graph, by_solver = Outcomes(net, "graph"), Outcomes(net, "smt")
-        survival = Survival(by_graph, by_graph.pruner, check_requirements(net), ())
+        survival = Survival(by_graph, by_graph.pruner, check_requirements(net))
         suspects = Suspects(by_solver, SuspectCriteria(survival.requirements, survival.normal))
         found = [scenario.failed for scenario in suspects]
         violating = []

@@ -5,8 +5,8 @@ import random
 import pytest
 import z3
 
+from momlint.prove.bridged.stores.availability import store_query
 from momlint.prove.stores.outages import CopyPlacement, Outage, RiskGroup, stopping_failure
-from momlint.solvers.stores import shape_of
 from tests.prove.stores.designs import SAFE, cluster, design, outcome
 from tests.support.budget import seeds
 
@@ -26,7 +26,7 @@ def test_z3_gives_both_queries_the_answer_of_the_search(seed: int, kind: str) ->
     groups = tuple(RiskGroup(zone[0], frozenset(zone), "zone") for zone in zones)
     lost_zones = draw.randint(0, 1)
     outage = Outage(draw.randint(1 - lost_zones, 1), lost_zones, groups, most_sites=lost_zones)
-    whole = shape_of(placement, copies, needs, outage)
+    whole = store_query(placement, copies, needs, outage)
     for query in (whole, whole.reduced(most_units=0)):
         solver = z3.Solver()
         solver.from_string(query.script())

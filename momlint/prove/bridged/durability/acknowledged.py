@@ -6,19 +6,8 @@ record alone, and the loss of its zone takes that record. With a minimum of two,
 A write is acknowledged by `Store.needs` replicas. With 3 replicas, a failure can destroy 2 exactly if it would stop
 a store that needed 3 - 2 + 1. The search for a stopped store therefore finds such a failure.
 
-Splits the requirements into those with a JetStream stream and those without, for the check of `durable`.
-
-A durable consumer that reads its stream across a gateway resumes after an outage. So the first group treats each
-gateway as ``durable``. `stream_findings` reports a publisher that needs a gateway to reach its stream.
-
-The same holds for the routes inside a deployed cluster. While one is down, a publisher gets no acknowledgement from its
-cluster's stream, and sends the message again. A source resumes too, so a route whose external end copies a deployed
-stream, or is copied by one, also survives their outage. It gets its own group, because it still needs the written link.
-
-Finds the MQTT clusters in which the failure of a member loses the sessions that hold durable messages.
-
-A session lies on the member to which its client was connected, unless the broker's files replicate it. The other
-members deliver new messages, so the routes hold. The verdict names the messages that were waiting.
+`requirement_groups` sets apart the requirements with a JetStream stream, whose consumers resume after an outage.
+`exposed_sessions` finds the MQTT clusters that may lose sessions with a member.
 """
 
 from __future__ import annotations
@@ -256,7 +245,16 @@ class RequirementGroup(NamedTuple):
 
 
 def requirement_groups(net: BridgedNetwork, requirements: Sequence[Requirement]) -> Iterator[RequirementGroup]:
-    """Yield the requirements with a stream, those with an external source, and the others. Omit an empty part."""
+    """Yield the requirements with a stream, those with an external source, and the others. Omit an empty part.
+
+    A durable consumer that reads its stream across a gateway resumes after an outage. So the group with streams treats
+    each gateway as ``durable``. `StreamFindings` reports a publisher that needs a gateway to reach its stream.
+
+    The same holds for the routes inside a deployed cluster. While one is down, a publisher gets no acknowledgement from
+    its cluster's stream, and sends the message again. A source resumes too, so a route whose external end copies a
+    deployed stream, or is copied by one, also survives their outage. It gets its own group, because it still needs the
+    written link.
+    """
     stores = RequiredStores(net)
 
     def has_stream(requirement: Requirement) -> bool:
@@ -310,7 +308,11 @@ def may_move_from_origin(net: BridgedNetwork, requirements: Sequence[Requirement
 
 
 def exposed_sessions(topology: Topology) -> Iterator[Cluster]:
-    """Yield the clusters that may lose a member while they keep sessions for a ``durable`` entry."""
+    """Yield the clusters that may lose a member while they keep sessions for a ``durable`` entry.
+
+    A session lies on the member to which its client was connected, unless the broker's files replicate it. The other
+    members deliver new messages, so the routes hold. The verdict names the messages that were waiting.
+    """
     candidates = [cluster for cluster in topology.clusters if cluster.sessions is not None]
     durable = [topic for topic in topology.topics if topic.durable] if candidates else []
     if not durable:

@@ -1,18 +1,8 @@
-"""States what each direction of a link does with its backlog, for designs and for brokers' files alike.
+"""States what each link does with its backlog, and what a broker must keep for an absent subscriber.
 
-A reader gives the `Durability` of a configured link. A written link gets the same record from its keys and its product.
-
-Works out what a broker must keep for a subscriber that stays away for ``max_outage``.
-
-``max_outage`` covers a subscriber's own connection if the entry names the client, or if the route crosses no other
-link. With
-
-    rentals: {publishers: [main], subscribers: [main, west], durable: true, max_outage: 3d, rate: 10/s}
-
-`main` must keep 2,592,000 messages for three days for its own subscriber. The route to `west` crosses a link, so the
-outage is that of the link, and the subscriber at `west` is assumed to keep reading.
-
-The check of broker files and the plan of a design both read these needs.
+A reader gives the `Durability` of a configured link. A written link gets the same record from its keys and its product,
+so `backlog_of` serves designs and brokers' files alike. `subscriber_backlogs` sizes the backlog of a subscriber that
+stays away for ``max_outage``.
 """
 
 from __future__ import annotations
@@ -156,7 +146,18 @@ class SubscriberBacklog(NamedTuple):
 
 
 def subscriber_backlogs(finder: RouteFinder, routes: Iterable[RouteEnds]) -> list[SubscriberBacklog]:
-    """Return the backlog of each subscriber whose own connection ``max_outage`` covers."""
+    """Return the backlog of each subscriber whose own connection ``max_outage`` covers.
+
+    ``max_outage`` covers a subscriber's own connection if the entry names the client, or if the route crosses no other
+    link. With
+
+        rentals: {publishers: [main], subscribers: [main, west], durable: true, max_outage: 3d, rate: 10/s}
+
+    `main` must keep 2,592,000 messages for three days for its own subscriber. The route to `west` crosses a link, so
+    the outage is that of the link, and the subscriber at `west` is assumed to keep reading.
+
+    The check of broker files and the plan of a design both read these needs.
+    """
     timed = [ends for ends in routes if ends.requirement.topic.max_outage]
     loads = _SubscriberLoads(finder)
     backlogs = []

@@ -1,10 +1,4 @@
-"""Adds up the messages per second that enter each JetStream stream of a design, in normal operation.
-
-A stream holds exactly its subjects. An origin stores every declared message that matches its subject and that core NATS
-brings to it, read or not. A source stores those of them that match its filters. An entry counts in full if any of
-its subjects does.
-
-Adds up the messages per second that enter each queue in normal operation.
+"""Adds up the messages per second that enter each queue in normal operation.
 
 Each direction of a connection has one queue, at its sender. Suppose that 200 shops each publish ``sales/#`` at 30/min,
 and that a hub forwards those to ``hq``. The queue of each shop then has a load of 0.5/s, and the hub's has 100/s.
@@ -12,30 +6,8 @@ and that a hub forwards those to ``hq``. The queue of each shop then has a load 
 Every message that a link forwards counts, even without a subscriber. An entry counts in full if any of its topics
 crosses, and once for each copy. The entries that all filters treat alike are followed together.
 
-Counts the copies of one message that enter each queue, for all publishers of a topic class at once.
-
-The count runs backwards over the graph of message states. The copies that follow from a state are the sum over its
-moves. Among the alternatives of a ``choice``, and among the addresses of a link, the highest count applies instead.
-With ``once``, a picked link replaces a later parallel one, so the two never count together.
-
-A hub with n connections has n states with n - 1 moves each. Its states therefore share two chains of partial sums, one
-over the connections before the one that split horizon bars, and one over those after it.
-
-Lists the networks in which the loads of queues are counted, if links have standby addresses.
-
-A sender counts in full on every path that it may take, so the load of a queue is the highest over all addresses. Trying
-every combination would take too long in a fleet. Instead, a network has most links at all their addresses at once:
-
-    shop → hub-a, or hub-b       one copy takes one of the two arcs, so the count takes the higher of the two
-    hub-a, or hub-b → shop       each hub has its own queue, and the shop passes nothing on
-
-That would count twice behind a broker that gets messages from two addresses and passes them on. So the connection of
-such a broker is at one address in each network, and `Ways` lists the combinations that a message can depend on.
-
-Holds a whole number for each of thousands of queues, and adds or compares them all at once.
-
-The numbers are stored by binary digit. `QueueCounts.digits[k]` is a bit set of the queues whose number has digit k set.
-For example, the numbers 1, 0 and 3 for the queues 0, 1 and 2 are ``(0b101, 0b100)``.
+`Loads` has the sums for the links, and `StreamLoads` those for the JetStream streams. `crossings_of` counts the copies
+of one message. If links have standby addresses, `placements` lists the networks in which to count.
 """
 
 from __future__ import annotations
@@ -75,188 +47,6 @@ from momlint.prove.bridged.stores.streams import Stream, StreamLayout
 
 #: A connection, and the broker that sends on it.
 Queue: TypeAlias = tuple[Hashable, int]
-
-
-class StreamLoads:
-    """The loads of the streams of one `layout`."""
-
-    def __init__(self, layout: StreamLayout) -> None:
-        self._layout = layout
-        self._traffic: dict[str, list[Traffic]] = defaultdict(list)
-        for traffic in traffic_of(layout.net):
-            self._traffic[traffic.entry.topic.filter].append(traffic)
-        self._index = TopicIndex(self._traffic, "nats")
-        self._by_region: dict[StoredSubject, dict[int, dict[int, tuple[Traffic, list[int]]]]] = {}
-        self._shares: dict[Stream, list[LoadShare]] = {}
-        self._indices: dict[tuple[int, int], TopicIndex] = {}
-
-    def shares(self, stream: Stream) -> Sequence[LoadShare]:
-        """Return what each traffic adds to a stream."""
-        if stream not in self._shares:
-            self._shares[stream] = [*self._find_shares(stream)]
-        return self._shares[stream]
-
-    def known(self, stream: Stream) -> Fraction:
-        """Return the messages per second of the traffic that has a rate."""
-        return sum((share.load or Fraction() for share in self.shares(stream)), Fraction())
-
-    def is_unrated(self, stream: Stream) -> bool:
-        """Return whether traffic without a rate enters a stream."""
-        return any(share.load is None for share in self.shares(stream))
-
-    def behind(self, subject: str, link: int, sender: int) -> list[Stream]:
-        """Return the streams in which the messages of a `subject` wait while a link is down."""
-        streams = self._leaving.get((link, sender), {})
-        return [stream for text in self._leaving_index(link, sender).overlapping(subject) for stream in streams[text]]
-
-    def _leaving_index(self, link: int, sender: int) -> TopicIndex:
-        if (link, sender) not in self._indices:
-            self._indices[link, sender] = TopicIndex(self._leaving.get((link, sender), ()), "nats")
-        return self._indices[link, sender]
-
-    @cached_property
-    def _leaving(self) -> dict[tuple[int, int], dict[str, dict[Stream, None]]]:
-        """Return the streams that are read across each link from a sender, by the filter of the reader."""
-        leaving: dict[tuple[int, int], dict[str, dict[Stream, None]]] = defaultdict(lambda: defaultdict(dict))
-        for reader in self._layout.consumers():
-            for hop in reader.hops:
-                leaving[hop.link, hop.tail][reader.filter][reader.stream] = None
-        return leaving
-
-    def _find_shares(self, stream: Stream) -> Iterator[LoadShare]:
-        region = self._layout.normal.regions(stream.stored).numbers[stream.home]
-        for traffic, brokers in self._regional_traffic(stream.stored)[region].values():
-            text = traffic.entry.topic.filter
-            if not any(overlap(text, held, "nats") for held in stream.filters):
-                continue
-            stored = common_subject(text, stream.subject) or text
-            publishers = [broker for broker in brokers if self._reaches(stored, broker, stream.home)]
-            if publishers and traffic.rate is None:
-                yield LoadShare(traffic, publishers, None)
-            elif publishers and traffic.rate:
-                yield LoadShare(traffic, publishers, traffic.rate * len(publishers))
-
-    def _regional_traffic(self, stored: StoredSubject) -> dict[int, dict[int, tuple[Traffic, list[int]]]]:
-        """Return the traffic of a subject in each of its regions, with its publishers there."""
-        if stored not in self._by_region:
-            regions = self._layout.normal.regions(stored).numbers
-            by_region = self._by_region[stored] = defaultdict(dict)
-            for text in self._index.overlapping(stored.subject):
-                for traffic in self._traffic[text]:
-                    for broker in traffic.entry.publishers:
-                        by_region[regions[broker]].setdefault(id(traffic), (traffic, []))[1].append(broker)
-        return self._by_region[stored]
-
-    def _reaches(self, subject: str, publisher: int, home: int) -> bool:
-        hops = self._layout.normal.working.path(publisher, home)
-        links = self._layout.net.topology.links
-        return hops is not None and all(forwards_some(links[hop.link], subject) for hop in hops)
-
-
-def stream_queue(node: int) -> Queue:
-    """Return the queue of a deployed JetStream stream. Every stored message counts, even if it has no consumer."""
-    return "stream", node
-
-
-class Traffic(NamedTuple):
-    """The messages that each publisher of `entry` sends. `rate` is in messages per second, or None if unknown."""
-
-    entry: Requirement
-    rate: Fraction | None
-
-
-class LoadShare(NamedTuple):
-    """The messages per second that some `publishers` of one `traffic` add to a queue. `load` is None without a rate."""
-
-    traffic: Traffic
-    publishers: Sequence[int]
-    load: Fraction | None
-
-
-class QueueCounts(NamedTuple):
-    """A number for each queue. The last of the `digits` is never 0."""
-
-    digits: tuple[int, ...] = ()
-
-    @staticmethod
-    def ones(queues: int) -> QueueCounts:
-        """Return 1 for each queue in a bit set."""
-        return _trimmed([queues])
-
-    def at(self, queue: int) -> int:
-        """Return the number of one queue."""
-        return sum((digit >> queue & 1) << position for position, digit in enumerate(self.digits))
-
-    @property
-    def queues(self) -> int:
-        """Return the bit set of the queues whose number is not 0."""
-        queues = 0
-        for digit in self.digits:
-            queues |= digit
-        return queues
-
-    def plus(self, other: QueueCounts) -> QueueCounts:
-        """Return the sum for each queue."""
-        if not (self.digits and other.digits):
-            return self if self.digits else other
-        digits = []
-        carry = 0
-        for own, added in zip_longest(self.digits, other.digits, fillvalue=0):
-            odd = own ^ added
-            digits.append(odd ^ carry)
-            carry = (own & added) | (odd & carry)
-        return _trimmed([*digits, carry])
-
-    def times(self, factor: int) -> QueueCounts:
-        """Return the product for each queue."""
-        product = QueueCounts()
-        for position in range(factor.bit_length()):
-            if factor >> position & 1:
-                product = product.plus(_trimmed([*[0] * position, *self.digits]))
-        return product
-
-    def at_least(self, other: QueueCounts) -> QueueCounts:
-        """Return the higher of the two numbers for each queue."""
-        if not (self.digits and other.digits):
-            return self if self.digits else other
-        pairs = [*zip_longest(self.digits, other.digits, fillvalue=0)]
-        # The highest digit in which two numbers differ decides.
-        is_lower = 0
-        for own, rival in pairs:
-            differs = own ^ rival
-            is_lower = (is_lower & ~differs) | (rival & differs)
-        return QueueCounts(tuple(own ^ ((own ^ rival) & is_lower) for own, rival in pairs))
-
-    def without(self, queues: int) -> QueueCounts:
-        """Return 0 for each queue in a bit set, and the same number for the others."""
-        return _trimmed([digit ^ (digit & queues) for digit in self.digits])
-
-
-def _trimmed(digits: list[int]) -> QueueCounts:
-    while digits and not digits[-1]:
-        digits.pop()
-    return QueueCounts(tuple(digits))
-
-
-class Crossings(NamedTuple):
-    """The most copies of a message in each queue. `endless` is the bit set of the queues on or behind a cycle."""
-
-    copies: QueueCounts = QueueCounts()
-    endless: int = 0
-
-    def at_least(self, other: Crossings) -> Crossings:
-        """Return the worse of two results for each queue."""
-        return Crossings(self.copies.at_least(other.copies), self.endless | other.endless)
-
-
-@dataclass
-class _TrafficGroup:
-    """Traffic that every link treats alike, with the result for each of its publishers."""
-
-    members: list[Traffic] = field(default_factory=list)
-    crossings: dict[int, Crossings] = field(default_factory=lambda: defaultdict(Crossings))
-    #: If it shares a stream with other traffic, the bit set of publishers whose messages reach each broker.
-    reached: dict[int, int] = field(default_factory=lambda: defaultdict(int))
 
 
 class Loads:
@@ -412,6 +202,197 @@ class Loads:
             self._totals = self._totals.plus(copies.times(scaled))
 
 
+class StreamLoads:
+    """The loads of the streams of one `layout`.
+
+    A stream holds exactly its subjects. An origin stores every declared message that matches its subject and that core
+    NATS brings to it, read or not. A source stores those of them that match its filters. An entry counts in full if any
+    of its subjects does.
+    """
+
+    def __init__(self, layout: StreamLayout) -> None:
+        self._layout = layout
+        self._traffic: dict[str, list[Traffic]] = defaultdict(list)
+        for traffic in traffic_of(layout.net):
+            self._traffic[traffic.entry.topic.filter].append(traffic)
+        self._index = TopicIndex(self._traffic, "nats")
+        self._by_region: dict[StoredSubject, dict[int, dict[int, tuple[Traffic, list[int]]]]] = {}
+        self._shares: dict[Stream, list[LoadShare]] = {}
+        self._indices: dict[tuple[int, int], TopicIndex] = {}
+
+    def shares(self, stream: Stream) -> Sequence[LoadShare]:
+        """Return what each traffic adds to a stream."""
+        if stream not in self._shares:
+            self._shares[stream] = [*self._find_shares(stream)]
+        return self._shares[stream]
+
+    def known(self, stream: Stream) -> Fraction:
+        """Return the messages per second of the traffic that has a rate."""
+        return sum((share.load or Fraction() for share in self.shares(stream)), Fraction())
+
+    def is_unrated(self, stream: Stream) -> bool:
+        """Return whether traffic without a rate enters a stream."""
+        return any(share.load is None for share in self.shares(stream))
+
+    def behind(self, subject: str, link: int, sender: int) -> list[Stream]:
+        """Return the streams in which the messages of a `subject` wait while a link is down."""
+        streams = self._leaving.get((link, sender), {})
+        return [stream for text in self._leaving_index(link, sender).overlapping(subject) for stream in streams[text]]
+
+    def _leaving_index(self, link: int, sender: int) -> TopicIndex:
+        if (link, sender) not in self._indices:
+            self._indices[link, sender] = TopicIndex(self._leaving.get((link, sender), ()), "nats")
+        return self._indices[link, sender]
+
+    @cached_property
+    def _leaving(self) -> dict[tuple[int, int], dict[str, dict[Stream, None]]]:
+        """Return the streams that are read across each link from a sender, by the filter of the reader."""
+        leaving: dict[tuple[int, int], dict[str, dict[Stream, None]]] = defaultdict(lambda: defaultdict(dict))
+        for reader in self._layout.consumers():
+            for hop in reader.hops:
+                leaving[hop.link, hop.tail][reader.filter][reader.stream] = None
+        return leaving
+
+    def _find_shares(self, stream: Stream) -> Iterator[LoadShare]:
+        region = self._layout.normal.regions(stream.stored).numbers[stream.home]
+        for traffic, brokers in self._regional_traffic(stream.stored)[region].values():
+            text = traffic.entry.topic.filter
+            if not any(overlap(text, held, "nats") for held in stream.filters):
+                continue
+            stored = common_subject(text, stream.subject) or text
+            publishers = [broker for broker in brokers if self._reaches(stored, broker, stream.home)]
+            if publishers and traffic.rate is None:
+                yield LoadShare(traffic, publishers, None)
+            elif publishers and traffic.rate:
+                yield LoadShare(traffic, publishers, traffic.rate * len(publishers))
+
+    def _regional_traffic(self, stored: StoredSubject) -> dict[int, dict[int, tuple[Traffic, list[int]]]]:
+        """Return the traffic of a subject in each of its regions, with its publishers there."""
+        if stored not in self._by_region:
+            regions = self._layout.normal.regions(stored).numbers
+            by_region = self._by_region[stored] = defaultdict(dict)
+            for text in self._index.overlapping(stored.subject):
+                for traffic in self._traffic[text]:
+                    for broker in traffic.entry.publishers:
+                        by_region[regions[broker]].setdefault(id(traffic), (traffic, []))[1].append(broker)
+        return self._by_region[stored]
+
+    def _reaches(self, subject: str, publisher: int, home: int) -> bool:
+        hops = self._layout.normal.working.path(publisher, home)
+        links = self._layout.net.topology.links
+        return hops is not None and all(forwards_some(links[hop.link], subject) for hop in hops)
+
+
+def stream_queue(node: int) -> Queue:
+    """Return the queue of a deployed JetStream stream. Every stored message counts, even if it has no consumer."""
+    return "stream", node
+
+
+class Traffic(NamedTuple):
+    """The messages that each publisher of `entry` sends. `rate` is in messages per second, or None if unknown."""
+
+    entry: Requirement
+    rate: Fraction | None
+
+
+class LoadShare(NamedTuple):
+    """The messages per second that some `publishers` of one `traffic` add to a queue. `load` is None without a rate."""
+
+    traffic: Traffic
+    publishers: Sequence[int]
+    load: Fraction | None
+
+
+class QueueCounts(NamedTuple):
+    """A number for each queue. The last of the `digits` is never 0.
+
+    The numbers are stored by binary digit. `QueueCounts.digits[k]` is a bit set of the queues whose number has digit k
+    set. For example, the numbers 1, 0 and 3 for the queues 0, 1 and 2 are ``(0b101, 0b100)``.
+    """
+
+    digits: tuple[int, ...] = ()
+
+    @staticmethod
+    def ones(queues: int) -> QueueCounts:
+        """Return 1 for each queue in a bit set."""
+        return _trimmed([queues])
+
+    def at(self, queue: int) -> int:
+        """Return the number of one queue."""
+        return sum((digit >> queue & 1) << position for position, digit in enumerate(self.digits))
+
+    @property
+    def queues(self) -> int:
+        """Return the bit set of the queues whose number is not 0."""
+        queues = 0
+        for digit in self.digits:
+            queues |= digit
+        return queues
+
+    def plus(self, other: QueueCounts) -> QueueCounts:
+        """Return the sum for each queue."""
+        if not (self.digits and other.digits):
+            return self if self.digits else other
+        digits = []
+        carry = 0
+        for own, added in zip_longest(self.digits, other.digits, fillvalue=0):
+            odd = own ^ added
+            digits.append(odd ^ carry)
+            carry = (own & added) | (odd & carry)
+        return _trimmed([*digits, carry])
+
+    def times(self, factor: int) -> QueueCounts:
+        """Return the product for each queue."""
+        product = QueueCounts()
+        for position in range(factor.bit_length()):
+            if factor >> position & 1:
+                product = product.plus(_trimmed([*[0] * position, *self.digits]))
+        return product
+
+    def at_least(self, other: QueueCounts) -> QueueCounts:
+        """Return the higher of the two numbers for each queue."""
+        if not (self.digits and other.digits):
+            return self if self.digits else other
+        pairs = [*zip_longest(self.digits, other.digits, fillvalue=0)]
+        # The highest digit in which two numbers differ decides.
+        is_lower = 0
+        for own, rival in pairs:
+            differs = own ^ rival
+            is_lower = (is_lower & ~differs) | (rival & differs)
+        return QueueCounts(tuple(own ^ ((own ^ rival) & is_lower) for own, rival in pairs))
+
+    def without(self, queues: int) -> QueueCounts:
+        """Return 0 for each queue in a bit set, and the same number for the others."""
+        return _trimmed([digit ^ (digit & queues) for digit in self.digits])
+
+
+def _trimmed(digits: list[int]) -> QueueCounts:
+    while digits and not digits[-1]:
+        digits.pop()
+    return QueueCounts(tuple(digits))
+
+
+class Crossings(NamedTuple):
+    """The most copies of a message in each queue. `endless` is the bit set of the queues on or behind a cycle."""
+
+    copies: QueueCounts = QueueCounts()
+    endless: int = 0
+
+    def at_least(self, other: Crossings) -> Crossings:
+        """Return the worse of two results for each queue."""
+        return Crossings(self.copies.at_least(other.copies), self.endless | other.endless)
+
+
+@dataclass
+class _TrafficGroup:
+    """Traffic that every link treats alike, with the result for each of its publishers."""
+
+    members: list[Traffic] = field(default_factory=list)
+    crossings: dict[int, Crossings] = field(default_factory=lambda: defaultdict(Crossings))
+    #: If it shares a stream with other traffic, the bit set of publishers whose messages reach each broker.
+    reached: dict[int, int] = field(default_factory=lambda: defaultdict(int))
+
+
 def _publishers(group: _TrafficGroup) -> tuple[int, ...]:
     lists = {traffic.entry.publishers for traffic in group.members}
     return tuple(sorted({broker for publishers in lists for broker in publishers}))
@@ -475,7 +456,15 @@ def _shared_streams(net: BridgedNetwork, traffic: Sequence[Traffic]) -> dict[str
 
 
 def crossings_of(placement: LoadNetwork, arrivals: Arrivals, queue_of: Callable[[int, int], int]) -> list[Crossings]:
-    """Return the result for each of the senders. `queue_of` numbers a queue by an arc of the topology and a sender."""
+    """Return the result for each of the senders. `queue_of` numbers a queue by an arc of the topology and a sender.
+
+    The count runs backwards over the graph of message states. The copies that follow from a state are the sum over its
+    moves. Among the alternatives of a ``choice``, and among the addresses of a link, the highest count applies instead.
+    With ``once``, a picked link replaces a later parallel one, so the two never count together.
+
+    A hub with n connections has n states with n - 1 moves each. Its states therefore share two chains of partial sums,
+    one over the connections before the one that split horizon bars, and one over those after it.
+    """
     return _Sums(placement, arrivals, queue_of).evaluated(len(arrivals.senders))
 
 
@@ -632,7 +621,18 @@ class LoadNetwork(NamedTuple):
 
 
 def placements(net: BridgedNetwork, publishers: Collection[int]) -> Iterator[LoadNetwork]:
-    """Yield networks that together have every path of the messages from some brokers. Raises `TooLarge`."""
+    """Yield networks that together have every path of the messages from some brokers. Raises `TooLarge`.
+
+    A sender counts in full on every path that it may take, so the load of a queue is the highest over all addresses.
+    Trying every combination would take too long in a fleet. Instead, a network has most links at all their addresses at
+    once:
+
+        shop → hub-a, or hub-b       one copy takes one of the two arcs, so the count takes the higher of the two
+        hub-a, or hub-b → shop       each hub has its own queue, and the shop passes nothing on
+
+    That would count twice behind a broker that gets messages from two addresses and passes them on. So the connection
+    of such a broker is at one address in each network, and `Ways` lists the combinations that a message can depend on.
+    """
     if not any(link.alternatives for link in net.topology.links):
         yield LoadNetwork(net, range(len(net.arcs)), {})
         return

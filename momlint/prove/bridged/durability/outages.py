@@ -6,31 +6,13 @@ result for the outage of every connection.
 
 If a broker chooses between links at run time, each alternative needs such a path. It may still choose a link that is
 down, because it may not have noticed the outage yet. The same holds for the first link under ``once``. If the broker
-uses other links once it has noticed, a second search follows those (see `rerouting`). A link that picks among several
+uses other links once it has noticed, a second search follows those (see `Rerouting`). A link that picks among several
 addresses is checked at each of them.
 
 A step's durability is ``kept``, ``lost`` or ``unknown``. A link that lowers a message to QoS 0 also makes later links
 lose it, if they keep only messages with a higher QoS.
 
-With ``max_outage``, a message that has waited for a link also needs room in each queue from there on (see `overflows`).
-
-Finds the routes that may need a lossy link after a failure, where the check of `durable` does not look.
-
-After another failure, a route may depend on a link that keeps no messages. That link may lead from a publisher's
-failover target or from a standby, or it may have lost its second path.
-
-Recognises an outage that cuts off a small part of the network, by a search backwards from the subscriber.
-
-If ``hq`` sends prices to 2,000 shops over links that keep nothing, each link has its own outage. A search from ``hq``
-visits all the shops for each of them. The search from one shop ends at its own link.
-
-Finds how brokers forward messages once they have noticed that a connection is down.
-
-Suppose that ``shop`` has a durable link to ``hq``, and a ``fallback`` link to ``parking``. Until ``shop`` notices that
-the first link is down, its messages wait for that link. Afterwards they go to ``parking``, and the backlog of the first
-link does not help them. A broker with ``once`` likewise turns to its next parallel link.
-
-An ordinary choice needs no such search. A broker that avoids one alternative picks another that it could always pick.
+With ``max_outage``, a message that has waited for a link also needs room in each queue from there on (see `queues`).
 """
 
 from __future__ import annotations
@@ -44,9 +26,8 @@ from typing import NamedTuple, Protocol, TypeAlias
 
 from momlint.base.errors import TooLarge
 from momlint.base.phrasing import phrase
-from momlint.findings import Affected, Draft, RelatedDraft, Witness
-from momlint.model.bridged.clients import EndNode, EndNodes
-from momlint.model.bridged.form import Arc, BridgedNetwork, ids_on_path
+from momlint.model.bridged.clients import EndNodes
+from momlint.model.bridged.form import Arc, BridgedNetwork
 from momlint.model.bridged.limits import most_findings
 from momlint.model.bridged.picks import with_every_end
 from momlint.model.bridged.requirements import Requirement, Subscriber, requirements_of
@@ -58,7 +39,6 @@ from momlint.model.topology.takeover import Role, targets_of
 from momlint.prove.bridged.choices.addresses import TrafficEnds, Ways
 from momlint.prove.bridged.choices.certainty import Certainty, Guarantees, graph_of, meets_fork
 from momlint.prove.bridged.confirm import ArrivalClaim, CrossCheck, OutageClaim
-from momlint.prove.bridged.deliveries.violations import route_sets
 from momlint.prove.bridged.durability.backlogs import backlog_of, moving_failover, standbys_of, with_standby
 from momlint.prove.bridged.graph.arrivals import Followed, Follower, members_of, with_demand
 from momlint.prove.bridged.graph.copies import MAX_STATES, Copy, Guards, sends
@@ -68,98 +48,11 @@ from momlint.prove.conclusions import EntryState, Unchecked, Violated
 
 #: The check reports at most this many settings that lose messages, and as many that may.
 MAX_FINDINGS = 200
-_ADVICE = "test the link in an outage, then remove `durable` from the requirement"
 #: Examines the routes of one class that survive every outage. It gets a bit set of publishers for each subscriber.
 SurvivorCheck: TypeAlias = Callable[["OutageCheck", Requirement, Followed, Mapping[int, int]], None]
 
 #: The search gives up after this many steps.
 MAX_STEPS = 100
-
-
-class Marks(NamedTuple):
-    """The state of a copy during an outage."""
-
-    #: Whether it has QoS 0.
-    is_lowered: bool = False
-    #: Whether it is part of the backlog of the link that was down.
-    has_waited: bool = False
-    #: Whether that backlog is too large for the subscribers at its broker. The broker's links may still pass it on.
-    is_dropped_here: bool = False
-
-
-_State: TypeAlias = tuple[Copy, Marks]
-#: The steps from each state of a message, with the states that they lead to. The first state is the published message.
-OutageSteps: TypeAlias = dict[_State, list[tuple[Step, _State]]]
-
-
-class BacklogRoom(Protocol):
-    """Decides where the backlog of an outage fits. `spot` is where it takes a `step`."""
-
-    def fits_link(self, spot: BrokerTopic, step: Step) -> bool:
-        """Return whether the queue of the step's link has room."""
-        ...
-
-    def fits_subscribers(self, spot: BrokerTopic, step: Step) -> bool:
-        """Return whether the subscribers at the step's receiver have room."""
-        ...
-
-
-class Risk(NamedTuple):
-    """A route that may lose its messages while the link of `step` is down. `cause` is the step to change."""
-
-    requirement: Requirement
-    subscriber: Subscriber
-    topic: str
-    #: The brokers and end nodes on the path.
-    nodes: tuple[int, ...]
-    step: Step
-    cause: Step
-    durability: Durability
-    #: The publishers of all the routes with this cause, by topic and subscriber. The check adds to them.
-    routes: Mapping[tuple[str, Subscriber], int]
-
-
-class Hazard(NamedTuple):
-    """A kind of event that loses messages, such as the outage of a connection or the restart of a broker."""
-
-    #: For each arc, the event that affects it.
-    connections: Sequence[Hashable]
-    #: For each arc and filter, whether its messages survive that event.
-    durability: Sequence[Sequence[Durability]]
-    #: Whether the event lasts, so that brokers notice it and may use other links.
-    is_noticed: bool = False
-
-
-class _Weakness(NamedTuple):
-    """A step of a path whose outage may lose a message. `cause` is the step to change."""
-
-    path: Path
-    step: Step
-    cause: Step
-    durability: Durability
-    #: Whether the loss would occur after the brokers have noticed the outage.
-    after_notice: bool = False
-
-
-class Risks(NamedTuple):
-    """The result of `find_risks`. `examples` has one risk for each setting."""
-
-    examples: list[Risk]
-    #: Maps a requirement's key and a state (``lost`` or ``unknown``) to the first link with such a risk.
-    links: dict[tuple[str, str], str]
-    #: The events that lose no message only because another path avoids them.
-    avoided: set[Hashable]
-
-
-class LinkOutages(NamedTuple):
-    """The result for some durable requirements."""
-
-    #: The number of routes that must be durable.
-    routes: int
-    drafts: list[Draft]
-    #: The entries that lose messages, or may lose them.
-    states: list[EntryState]
-    assumed: set[str]
 
 
 def check_link_outages(
@@ -192,7 +85,96 @@ def check_link_outages(
             states.append(Unchecked(f"it is unknown whether the link `{link}` keeps messages in an outage", [key]))
     routes = sum(requirement.stated_routes for requirement in durable)
     assumed = {stated.assumes for filters in outages.durability for stated in filters if stated.assumes}
-    return LinkOutages(routes, [_draft(ends, risk) for risk in risks.examples], states, assumed)
+    return LinkOutages(routes, ends, risks.examples, states, assumed)
+
+
+class Risk(NamedTuple):
+    """A route that may lose its messages while the link of `step` is down. `cause` is the step to change."""
+
+    requirement: Requirement
+    subscriber: Subscriber
+    topic: str
+    #: The brokers and end nodes on the path.
+    nodes: tuple[int, ...]
+    step: Step
+    cause: Step
+    durability: Durability
+    #: The publishers of all the routes with this cause, by topic and subscriber. The check adds to them.
+    routes: Mapping[tuple[str, Subscriber], int]
+
+
+class LinkOutages(NamedTuple):
+    """The result for some durable requirements."""
+
+    #: The number of routes that must be durable.
+    routes: int
+    #: The network with a node for each named client, to which the risks refer.
+    ends: EndNodes
+    #: One risk for each setting.
+    risks: list[Risk]
+    #: The entries that lose messages, or may lose them.
+    states: list[EntryState]
+    assumed: set[str]
+
+
+class Marks(NamedTuple):
+    """The state of a copy during an outage."""
+
+    #: Whether it has QoS 0.
+    is_lowered: bool = False
+    #: Whether it is part of the backlog of the link that was down.
+    has_waited: bool = False
+    #: Whether that backlog is too large for the subscribers at its broker. The broker's links may still pass it on.
+    is_dropped_here: bool = False
+
+
+_State: TypeAlias = tuple[Copy, Marks]
+#: The steps from each state of a message, with the states that they lead to. The first state is the published message.
+OutageSteps: TypeAlias = dict[_State, list[tuple[Step, _State]]]
+
+
+class BacklogRoom(Protocol):
+    """Decides where the backlog of an outage fits. `spot` is where it takes a `step`."""
+
+    def fits_link(self, spot: BrokerTopic, step: Step) -> bool:
+        """Return whether the queue of the step's link has room."""
+        ...
+
+    def fits_subscribers(self, spot: BrokerTopic, step: Step) -> bool:
+        """Return whether the subscribers at the step's receiver have room."""
+        ...
+
+
+class Hazard(NamedTuple):
+    """A kind of event that loses messages, such as the outage of a connection or the restart of a broker."""
+
+    #: For each arc, the event that affects it.
+    connections: Sequence[Hashable]
+    #: For each arc and filter, whether its messages survive that event.
+    durability: Sequence[Sequence[Durability]]
+    #: Whether the event lasts, so that brokers notice it and may use other links.
+    is_noticed: bool = False
+
+
+class _Weakness(NamedTuple):
+    """A step of a path whose outage may lose a message. `cause` is the step to change."""
+
+    path: Path
+    step: Step
+    cause: Step
+    durability: Durability
+    #: Whether the loss would occur after the brokers have noticed the outage.
+    after_notice: bool = False
+
+
+class Risks(NamedTuple):
+    """The result of `find_risks`. `examples` has one risk for each setting."""
+
+    examples: list[Risk]
+    #: Maps a requirement's key and a state (``lost`` or ``unknown``) to the first link with such a risk.
+    links: dict[tuple[str, str], str]
+    #: The events that lose no message only because another path avoids them.
+    avoided: set[Hashable]
 
 
 def other_picks(net: BridgedNetwork, requirements: Sequence[Requirement]) -> Iterator[Mapping[int, Arc | None]]:
@@ -555,54 +537,14 @@ def _setting(cause: Step, durability: Durability) -> Hashable:
     return durability.state, durability.location or cause.arc
 
 
-def _client_draft(end: EndNode, risk: Risk) -> Draft:
-    durability, topic, client = risk.durability, risk.requirement.topic, end.client
-    return Draft(
-        "MOM820",
-        client.place.at_setting(durability.location),
-        phrase("client-loses-messages", topic=topic.name, client=client.name, why=durability.reason),
-        durability.advice,
-        affected=Affected((topic.name,)),
-        related=(RelatedDraft(topic.durable_place, "`durable` is required here"),),
-        label="loses messages",
-        data={"topic": topic.name, "client": client.name},
-    )
-
-
-def _draft(ends: EndNodes, risk: Risk) -> Draft:
-    net, durability, topic = ends.net, risk.durability, risk.requirement.topic
-    if net.arcs[risk.step.arc].is_client:
-        routes = ends.routes[topic.name]
-        clients = (*routes.publishers, *routes.subscribers.values())
-        return _client_draft(next(end for end in clients if end.arc == risk.step.arc), risk)
-    link = net.topology.links[net.arcs[risk.step.arc].link]
-    place = net.arcs[risk.cause.arc].place.at_setting(durability.location)
-    related = (RelatedDraft(topic.durable_place, "`durable` is required here"),)
-    if durability.state == "unknown":
-        why = durability.reason or phrase("durability-not-modelled")
-        message = phrase("durability-unknown", topic=topic.name, link=link.shown_id, why=why)
-        return Draft("MOM816", place, message, durability.advice or _ADVICE, related=related)
-    walk = ids_on_path(net, [node for node in risk.nodes if ends.at(node) is None])
-    source, subscriber = walk[0], net.names[net.owners[risk.subscriber.broker]]
-    why = durability.reason
-    return Draft(
-        "MOM820",
-        place,
-        phrase("lost-in-outage", topic=topic.name, source=source, subscriber=subscriber, link=link.shown_id, why=why),
-        durability.advice,
-        Witness(source=source, destination=subscriber, topic=risk.topic, walk=walk),
-        related=related,
-        label="loses messages",
-        data={"topic": topic.name, "link": link.id},
-        wrong_value=durability.value,
-        faults=route_sets(net, risk.routes),
-    )
-
-
 def may_need_lossy_link(
     net: BridgedNetwork, durable: Sequence[Requirement], configured: Mapping[str, LinkDurability]
 ) -> bool:
-    """Return False if every link that a durable route may use after a failure keeps its messages."""
+    """Return False if every link that a durable route may use after a failure keeps its messages.
+
+    After another failure, a route may depend on a link that keeps no messages. That link may lead from a publisher's
+    failover target or from a standby, or it may have lost its second path.
+    """
     return any(_keys_that_may_cross(net, durable, configured, lambda stated: stated.state != "kept"))
 
 
@@ -680,7 +622,11 @@ def _has_weak_step(
 
 
 class Isolation:
-    """Searches the steps of one topic class backwards. It ignores loop prevention, which only removes paths."""
+    """Searches the steps of one topic class backwards. It ignores loop prevention, which only removes paths.
+
+    If ``hq`` sends prices to 2,000 shops over links that keep nothing, each link has its own outage. A search from
+    ``hq`` visits all the shops for each of them. The search from one shop ends at its own link.
+    """
 
     def __init__(self, net: BridgedNetwork, topic_class: TopicClass) -> None:
         self.net = net
@@ -714,7 +660,15 @@ class Isolation:
 
 
 class Rerouting:
-    """The connections whose outage makes a broker use other links. `connections` has the connection of each arc."""
+    """The connections whose outage makes a broker use other links. `connections` has the connection of each arc.
+
+    Suppose that ``shop`` has a durable link to ``hq``, and a ``fallback`` link to ``parking``. Until ``shop`` notices
+    that the first link is down, its messages wait for that link. Afterwards they go to ``parking``, and the backlog of
+    the first link does not help them. A broker with ``once`` likewise turns to its next parallel link.
+
+    An ordinary choice needs no such search. A broker that avoids one alternative picks another that it could always
+    pick.
+    """
 
     def __init__(self, net: BridgedNetwork, connections: Sequence[Hashable]) -> None:
         self._net = net

@@ -1,4 +1,6 @@
-"""Checks ``max_outage`` on the routes that `durability` has found to survive every outage.
+"""Checks ``max_outage``: each queue on a route must have room for the backlog of an outage.
+
+`Overflows` gets the routes that survive every outage (see `outages`), and `Queues` finds the limits of each queue.
 
 A route survives the outage of a connection if a path avoids it, or if that connection and every later queue have room.
 The later queues matter because the backlog reaches them all at once. In
@@ -9,12 +11,6 @@ the outage of the first link therefore needs room at ``shop`` and at ``hub``, an
 
 Usually every queue on the way to a subscriber has room, and no outage is searched. Otherwise `OutageCheck.follow` tries
 the routes through each short queue, the largest need first, until one of them loses its messages there.
-
-Finds the limits of each link's queue, and decides whether it has room for an outage.
-
-A queue has room for an outage of T seconds if ``T <= max_age`` and ``ceil(T * load) <= max_messages``. A limit comes
-from the sender's files, from ``backlog``, or from the product's default, in that order. A message has at least one
-byte, so a limit in bytes also limits their number.
 """
 
 from __future__ import annotations
@@ -63,99 +59,6 @@ if TYPE_CHECKING:
 
 #: The steps from each spot that may lead a message to some subscribers.
 _Steps: TypeAlias = dict[BrokerTopic, tuple[Step, ...]]
-
-
-class QueueLimit(NamedTuple):
-    """One limit of a queue. `amount` is None if it is unknown."""
-
-    amount: Amount | None
-    #: The ``backlog`` that states it, and the id of that link.
-    stated: Backlog | None = None
-    link: str = ""
-    #: Its setting, if the broker's files decide it.
-    configured: ConfiguredLimit | None = None
-    is_from_files: bool = False
-
-
-class Room(NamedTuple):
-    """Whether `queue` can hold the backlog of one `outage`, given the limits at the broker `holder`.
-
-    That broker is the sender of `arc`. If it is the receiver, the limits are those of its subscribers' queues.
-    """
-
-    state: Literal["kept", "lost", "unknown"]
-    queue: Queue
-    arc: Arc
-    holder: int
-    outage: str
-    product: str | None
-    max_messages: QueueLimit
-    max_age: QueueLimit
-    #: The messages of the outage that have a rate, and whether others have none. Unlimited queues are not counted.
-    need: int = 0
-    is_unrated: bool = False
-    #: The ``backlog`` of the link for this direction.
-    backlog: Backlog | None = None
-    max_bytes: ConfiguredLimit | None = None
-    #: The planned JetStream stream that holds the backlog. It has its own load.
-    stream: Stream | None = None
-    #: The deployed stream that holds it.
-    deployed: Store | None = None
-    #: The messages per second of one filter, if `max_messages` applies to each subject.
-    subject_load: Fraction | None = None
-
-    @property
-    def is_for_subscribers(self) -> bool:
-        """Return whether the limits are those of the subscribers at the receiver."""
-        return self.holder != self.arc.tail
-
-    @property
-    def has_size_limit(self) -> bool:
-        """Return whether the number of messages matters."""
-        return self.max_messages.amount != math.inf or self.max_bytes is not None
-
-    @property
-    def lacks_bytes(self) -> bool:
-        """Return whether `max_messages` stands for `max_bytes`, which is too low or may be."""
-        return self.max_bytes is not None and self.max_messages.configured is self.max_bytes
-
-    def limit(self, key: LimitKey) -> QueueLimit:
-        """Return one of the two limits."""
-        return self.max_messages if key == "max_messages" else self.max_age
-
-    def needed(self, key: LimitKey) -> int | Fraction:
-        """Return the lowest value of a limit that holds the known backlog."""
-        return self.need if key == "max_messages" else seconds_of(self.outage)
-
-    def is_short(self, key: LimitKey) -> bool:
-        """Return whether a limit is certainly too low."""
-        amount = self.limit(key).amount
-        return amount is not None and amount < self.needed(key)
-
-    @property
-    def place(self) -> Place:
-        """Return the setting or the written link to change."""
-        limits = [self.limit(key) for key in LIMIT_KEYS if self.is_short(key)]
-        limits += (limit for limit in map(self.limit, LIMIT_KEYS) if limit.amount != math.inf)
-        limit = limits[0] if limits else _NO_LIMIT
-        if limit.configured is not None:
-            return self.arc.place.at_setting(limit.configured.location)
-        backlog = limit.stated if self.is_for_subscribers else self.backlog
-        return self.arc.place if backlog is None else backlog.place
-
-
-#: A queue without room, with the spot and the step of the copy that it stops.
-_Full: TypeAlias = tuple[Room, BrokerTopic, Step]
-
-
-class Overflow(NamedTuple):
-    """A route that loses messages on the topic `example` for lack of `room`, or may. `walk` ends with that link."""
-
-    requirement: Requirement
-    subscriber: int
-    example: str
-    walk: tuple[int, ...]
-    room: Room
 
 
 class Overflows:
@@ -251,6 +154,99 @@ class Overflows:
         if known is None:
             return len(self.worst) < most_findings(self.queues.net, MAX_FINDINGS)
         return _rank(room) > _rank(known.room)
+
+
+class QueueLimit(NamedTuple):
+    """One limit of a queue. `amount` is None if it is unknown."""
+
+    amount: Amount | None
+    #: The ``backlog`` that states it, and the id of that link.
+    stated: Backlog | None = None
+    link: str = ""
+    #: Its setting, if the broker's files decide it.
+    configured: ConfiguredLimit | None = None
+    is_from_files: bool = False
+
+
+class Room(NamedTuple):
+    """Whether `queue` can hold the backlog of one `outage`, given the limits at the broker `holder`.
+
+    That broker is the sender of `arc`. If it is the receiver, the limits are those of its subscribers' queues.
+    """
+
+    state: Literal["kept", "lost", "unknown"]
+    queue: Queue
+    arc: Arc
+    holder: int
+    outage: str
+    product: str | None
+    max_messages: QueueLimit
+    max_age: QueueLimit
+    #: The messages of the outage that have a rate, and whether others have none. Unlimited queues are not counted.
+    need: int = 0
+    is_unrated: bool = False
+    #: The ``backlog`` of the link for this direction.
+    backlog: Backlog | None = None
+    max_bytes: ConfiguredLimit | None = None
+    #: The planned JetStream stream that holds the backlog. It has its own load.
+    stream: Stream | None = None
+    #: The deployed stream that holds it.
+    deployed: Store | None = None
+    #: The messages per second of one filter, if `max_messages` applies to each subject.
+    subject_load: Fraction | None = None
+
+    @property
+    def is_for_subscribers(self) -> bool:
+        """Return whether the limits are those of the subscribers at the receiver."""
+        return self.holder != self.arc.tail
+
+    @property
+    def has_size_limit(self) -> bool:
+        """Return whether the number of messages matters."""
+        return self.max_messages.amount != math.inf or self.max_bytes is not None
+
+    @property
+    def lacks_bytes(self) -> bool:
+        """Return whether `max_messages` stands for `max_bytes`, which is too low or may be."""
+        return self.max_bytes is not None and self.max_messages.configured is self.max_bytes
+
+    def limit(self, key: LimitKey) -> QueueLimit:
+        """Return one of the two limits."""
+        return self.max_messages if key == "max_messages" else self.max_age
+
+    def needed(self, key: LimitKey) -> int | Fraction:
+        """Return the lowest value of a limit that holds the known backlog."""
+        return self.need if key == "max_messages" else seconds_of(self.outage)
+
+    def is_short(self, key: LimitKey) -> bool:
+        """Return whether a limit is certainly too low."""
+        amount = self.limit(key).amount
+        return amount is not None and amount < self.needed(key)
+
+    @property
+    def place(self) -> Place:
+        """Return the setting or the written link to change."""
+        limits = [self.limit(key) for key in LIMIT_KEYS if self.is_short(key)]
+        limits += (limit for limit in map(self.limit, LIMIT_KEYS) if limit.amount != math.inf)
+        limit = limits[0] if limits else _NO_LIMIT
+        if limit.configured is not None:
+            return self.arc.place.at_setting(limit.configured.location)
+        backlog = limit.stated if self.is_for_subscribers else self.backlog
+        return self.arc.place if backlog is None else backlog.place
+
+
+#: A queue without room, with the spot and the step of the copy that it stops.
+_Full: TypeAlias = tuple[Room, BrokerTopic, Step]
+
+
+class Overflow(NamedTuple):
+    """A route that loses messages on the topic `example` for lack of `room`, or may. `walk` ends with that link."""
+
+    requirement: Requirement
+    subscriber: int
+    example: str
+    walk: tuple[int, ...]
+    room: Room
 
 
 def _rank(room: Room) -> tuple[object, ...]:
@@ -503,7 +499,12 @@ _UNKNOWN: Final = QueueLimit(None)
 
 
 class Queues:
-    """The queues of one topology. `connections` has the connection of each arc. `layout` finds a design's streams."""
+    """The queues of one topology. `connections` has the connection of each arc. `layout` finds a design's streams.
+
+    A queue has room for an outage of T seconds if ``T <= max_age`` and ``ceil(T * load) <= max_messages``. A limit
+    comes from the sender's files, from ``backlog``, or from the product's default, in that order. A message has at
+    least one byte, so a limit in bytes also limits their number.
+    """
 
     def __init__(
         self,

@@ -4,7 +4,7 @@ Each entry becomes a *probe*: the same requirement, with its subscribers at thei
 decides the probes in normal operation. A target that misses a topic is an *empty standby*.
 
 The check applies to Kafka, to declared clusters, and to an entry whose clients are all at one broker. Elsewhere the
-links move to the standby with their queued messages (see `moved_backlogs`).
+links move to the standby with their queued messages (see `failover_backlogs`).
 """
 
 from __future__ import annotations
@@ -95,7 +95,7 @@ class StandbySearch:
             return []
         probed = outcomes.of(with_subscriptions(self.copying, probes.requirements))
         probed.listed = RequirementList(probes.requirements)
-        search = Survival(probed, probed.pruner, DeliveryVerdict(probed.net), reported=())
+        search = Survival(probed, probed.pruner, DeliveryVerdict(probed.net))
         verdict = search.normally()
         if search.undecided:
             raise TooLarge

@@ -1,27 +1,12 @@
-"""Checks once the failures that many colours of a large topology share.
+"""Selects the colours and the service levels of a large topology that need a search of their own.
 
-The *base* of a colour is its failures without those of the leaves that nothing takes over (see `leaves`). No other
-broker's message depends on such a leaf, and its failure only removes links and required routes. So a colour has no
-loop, duplicate or violation that its base lacks. For example, ``[hub, shop-1]`` and ``[hub, shop-2]`` have one base.
+The *base* of a colour is its failures without those of the leaves that nothing takes over. No other broker's message
+depends on such a leaf, and its failure only removes links and required routes. So a colour has no loop, duplicate or
+violation that its base lacks. For example, ``[hub, shop-1]`` and ``[hub, shop-2]`` have one base, which `Bases` checks
+once.
 
-If many colours or bases remain, the solver selects those that need a search (see `screened_colours`).
-
-Records what a worker finds in one failure scenario, so that the caller need not check it again.
-
-A finding is reported only in the first scenario that has its cause. A worker knows only the causes that were reported
-when it started, so the caller drops the findings that an earlier scenario has reported since.
-
-Selects the colours that the graph engine must search, and the requirements that each can violate.
-
-One query covers all colours: each becomes a group, and one group may fail (see `screening`). That is stricter than
-the colour, because a tolerated failure exempts no route between working ends. A colour that the solver rules out
-therefore has no new violation, loop or duplicate. Its exempt routes and its cuts are still counted.
-
-Selects the service levels whose tolerated failures need a search of their own.
-
-Each such search first encodes the whole network, although a level may have one topic. With many levels, the solver
-therefore screens all their requirements at once, under the failures of all levels (see `screening`). A level with no
-requirement at risk survives its own failures, which are among those.
+If many colours or bases remain, the solver rules out what it can in `screen_colours`. `ScreenedLevels` does the same
+for many service levels.
 """
 
 from __future__ import annotations
@@ -34,7 +19,6 @@ from functools import cached_property
 from typing import Literal, NamedTuple, TypeAlias
 
 from momlint.base.phrasing import phrase
-from momlint.findings import Draft
 from momlint.findings.verdict import Property, Trusted
 from momlint.model.bridged.requirements import Requirement
 from momlint.model.bridged.scenarios import FailureUnit, Scenario
@@ -43,16 +27,14 @@ from momlint.model.topology.service_levels import pooled, service_levels
 from momlint.prove.bridged.confirm import Queries
 from momlint.prove.bridged.deliveries.violations import DeliveryVerdict
 from momlint.prove.bridged.failures.exemptions import Exempt, RequiredPublishers, RouteGroup, ScenarioExemptions
-from momlint.prove.bridged.failures.goals import Violations
+from momlint.prove.bridged.failures.failover import FailoverSearch
 from momlint.prove.bridged.failures.levels import LevelSearch, only_delivering, under_failures
 from momlint.prove.bridged.failures.screening import ScreeningSpread, SuspectCriteria, are_cheaper_to_replay
-from momlint.prove.bridged.failures.survival import Survival
+from momlint.prove.bridged.failures.survival import ColourResult, Survival
 from momlint.prove.bridged.failures.suspects import screen_ahead
 from momlint.prove.bridged.graph.arrivals import bit_set, members_of
 from momlint.prove.bridged.graph.known_faults import Faults
 from momlint.prove.bridged.loops.search import Outcomes
-from momlint.prove.conclusions import Ledger
-from momlint.rules.bridged.failures.failover import Failovers
 
 #: A base is checked by itself if at least this many colours have it.
 SHARE_FROM = 2
@@ -69,51 +51,11 @@ SCREEN_FROM = 1_000
 MANY_LEVELS = 8
 
 
-class _Result(NamedTuple):
-    """The result of one check of a base, with the queries that it needed."""
-
-    value: bool
-    queries: Queries
-
-
-class _Chains(NamedTuple):
-    """The chains of links in a base.
-
-    `sources` has the brokers from which links lead to each broker. `broken` has the positions of the routes and their
-    subscribers that the base may exempt. `passable` has the failing leaves that have several neighbours.
-    """
-
-    sources: Sequence[int]
-    broken: list[tuple[int, int]]
-    passable: set[int]
-
-
-@dataclass
-class _Base:
-    """The failures that some colours share. `leaves` holds the further brokers that fail in each of those colours."""
-
-    failed: tuple[FailureUnit, ...]
-    leaves: dict[str, frozenset[int]] = field(default_factory=dict)
-    results: dict[_Question, _Result] = field(default_factory=dict)
-    chains: _Chains | None = None
-
-
-class _SourcesWithout(dict[int, int]):
-    """The `ScenarioExemptions.sources` of a base after some brokers have failed that no chain of links passes."""
-
-    def __init__(self, sources: Sequence[int], failed: frozenset[int]) -> None:
-        super().__init__({broker: 1 << broker for broker in failed})
-        self._sources, self._working = sources, ~bit_set(failed)
-
-    def __missing__(self, broker: int) -> int:
-        return self._sources[broker] & self._working
-
-
 class Bases:
     """Checks the colours of one topology through their bases. Methods raise `TooLarge` or `ReplayError`."""
 
     def __init__(
-        self, outcomes: Outcomes, colours: Sequence[Scenario], survival: Survival, failovers: Failovers
+        self, outcomes: Outcomes, colours: Sequence[Scenario], survival: Survival, failovers: FailoverSearch
     ) -> None:
         self._outcomes, self._colours, self._survival, self._failovers = outcomes, colours, survival, failovers
         self._kept = 0
@@ -129,18 +71,16 @@ class Bases:
             bases.append(colour if base is None else replace(colour, failed=base.failed))
         self._screened = screen_colours(self._outcomes, bases, self._survival, known, spread)
 
-    def faults(self, scenario: Scenario) -> list[Draft]:
-        """Return the findings about the loops and duplicates that a colour adds to normal operation."""
+    def needs_fault_search(self, scenario: Scenario) -> bool:
+        """Return False if the solver or the base rules out that a colour adds a loop or a duplicate."""
         screened = self._screening_of(scenario)
         if screened is not None:
-            return self._failovers.faults(scenario) if screened.may_add_faults else []
+            return screened.may_add_faults
         base = self._base_of(scenario)
-        if base is not None and not self._ask(base, scenario, "faults"):
-            return []
-        return self._failovers.faults(scenario)
+        return base is None or self._ask(base, scenario, "faults")
 
-    def in_colour(self, scenario: Scenario) -> list[Draft]:
-        """Return the findings about the violated requirements and the exempt routes of a colour."""
+    def in_colour(self, scenario: Scenario) -> ColourResult | None:
+        """Like `Survival.in_colour`, but skip the search if the solver or the base has cleared the colour."""
         base = self._base_of(scenario)
         screened = self._screening_of(scenario)
         if screened is not None:
@@ -240,81 +180,6 @@ class Bases:
         return _routes_at(self._survival.all_routes, leaves)
 
 
-def _routes_at(all_routes: Sequence[RouteGroup], leaves: set[int]) -> dict[int, list[tuple[int, int]]]:
-    routes_at: dict[int, list[tuple[int, int]]] = defaultdict(list)
-    leaf_bits = bit_set(leaves)
-    for number, routes in enumerate(all_routes):
-        positions = [(number, end) for end in range(len(routes.subscribers))]
-        for publisher in members_of(routes.publishers & leaf_bits):
-            routes_at[publisher] += positions
-        for position, subscriber in zip(positions, routes.subscribers, strict=True):
-            if subscriber.broker in leaves:
-                routes_at[subscriber.broker].append(position)
-    return routes_at
-
-
-class FaultPreview(NamedTuple):
-    """The loops and duplicates of a scenario, with the faults that were known `before` and `after` the search."""
-
-    drafts: list[Draft]
-    before: Faults
-    after: Faults
-    queries: Queries
-
-    def drafts_given(self, known: Faults) -> list[Draft] | None:
-        """Return the findings if the `known` faults are reported, or None if these cover only a part of them."""
-        if not self.after.without(self.before).overlaps(known.without(self.before)):
-            return self.drafts
-        is_covered = not any(self.after.without(known))
-        return [] if is_covered or not self.drafts else None
-
-
-class ScenarioPreview(NamedTuple):
-    """The results of a scenario. `drafts` are about delivery, and `causes` are those that they have added."""
-
-    faults: FaultPreview
-    drafts: list[Draft]
-    causes: frozenset[tuple[object, ...]]
-    ledger: Ledger
-    queries: Queries
-    has_disconnected: bool
-    #: What a tolerated failure violates, for the comparison with the solver.
-    violations: Violations
-
-
-@contextmanager
-def counting_apart(outcomes: Outcomes) -> Iterator[Queries]:
-    """Count the queries of a block by themselves, and leave the totals unchanged."""
-    totals = outcomes.queries
-    try:
-        with outcomes.cross_check.counting_apart() as outcomes.queries:
-            yield outcomes.queries
-    finally:
-        outcomes.queries = totals
-
-
-class ScreenedColour(NamedTuple):
-    """What the solver has not ruled out in a colour."""
-
-    may_add_faults: bool
-    #: The requirements that some colour may violate, or none if this one violates none.
-    requirements: Sequence[Requirement]
-
-    def at_risk(self, outcomes: Outcomes, scenario: Scenario) -> Sequence[Requirement]:
-        """Return those `requirements` in whose signature something fails. The others fare as in normal operation."""
-        if outcomes.ways.choices:
-            return self.requirements
-        failed = scenario.units
-        touched = []
-        for requirement in self.requirements:
-            signature = outcomes.signatures.of(requirement)
-            if signature is None or not failed.isdisjoint(signature.parts):
-                touched.append(requirement)
-        if len(touched) < len(self.requirements):
-            outcomes.cross_check.relies_on(Trusted.REDUCED_NETWORK, [Property.FAULT_TOLERANCE])
-        return touched
-
-
 def screen_colours(
     outcomes: Outcomes,
     colours: Sequence[Scenario],
@@ -322,7 +187,12 @@ def screen_colours(
     known: Faults | None,
     spread: ScreeningSpread | None,
 ) -> dict[str, ScreenedColour]:
-    """Return the result for each colour by name. A colour without a result needs the whole search."""
+    """Return the result for each colour by name. A colour without a result needs the whole search.
+
+    One query covers all colours: each becomes a group, and one group may fail (see `screening`). That is stricter than
+    the colour, because a tolerated failure exempts no route between working ends. A colour that the solver rules out
+    therefore has no new violation, loop or duplicate. Its exempt routes and its cuts are still counted.
+    """
     requirements = survival.requirements
     if not colours or len(colours) * (len(requirements) + len(outcomes.origins)) < SCREEN_FROM:
         return {}
@@ -359,6 +229,92 @@ def screen_colours(
     return screened
 
 
+class _Result(NamedTuple):
+    """The result of one check of a base, with the queries that it needed."""
+
+    value: bool
+    queries: Queries
+
+
+class _Chains(NamedTuple):
+    """The chains of links in a base.
+
+    `sources` has the brokers from which links lead to each broker. `broken` has the positions of the routes and their
+    subscribers that the base may exempt. `passable` has the failing leaves that have several neighbours.
+    """
+
+    sources: Sequence[int]
+    broken: list[tuple[int, int]]
+    passable: set[int]
+
+
+@dataclass
+class _Base:
+    """The failures that some colours share. `leaves` holds the further brokers that fail in each of those colours."""
+
+    failed: tuple[FailureUnit, ...]
+    leaves: dict[str, frozenset[int]] = field(default_factory=dict)
+    results: dict[_Question, _Result] = field(default_factory=dict)
+    chains: _Chains | None = None
+
+
+class _SourcesWithout(dict[int, int]):
+    """The `ScenarioExemptions.sources` of a base after some brokers have failed that no chain of links passes."""
+
+    def __init__(self, sources: Sequence[int], failed: frozenset[int]) -> None:
+        super().__init__({broker: 1 << broker for broker in failed})
+        self._sources, self._working = sources, ~bit_set(failed)
+
+    def __missing__(self, broker: int) -> int:
+        return self._sources[broker] & self._working
+
+
+def _routes_at(all_routes: Sequence[RouteGroup], leaves: set[int]) -> dict[int, list[tuple[int, int]]]:
+    routes_at: dict[int, list[tuple[int, int]]] = defaultdict(list)
+    leaf_bits = bit_set(leaves)
+    for number, routes in enumerate(all_routes):
+        positions = [(number, end) for end in range(len(routes.subscribers))]
+        for publisher in members_of(routes.publishers & leaf_bits):
+            routes_at[publisher] += positions
+        for position, subscriber in zip(positions, routes.subscribers, strict=True):
+            if subscriber.broker in leaves:
+                routes_at[subscriber.broker].append(position)
+    return routes_at
+
+
+@contextmanager
+def counting_apart(outcomes: Outcomes) -> Iterator[Queries]:
+    """Count the queries of a block by themselves, and leave the totals unchanged."""
+    totals = outcomes.queries
+    try:
+        with outcomes.cross_check.counting_apart() as outcomes.queries:
+            yield outcomes.queries
+    finally:
+        outcomes.queries = totals
+
+
+class ScreenedColour(NamedTuple):
+    """What the solver has not ruled out in a colour."""
+
+    may_add_faults: bool
+    #: The requirements that some colour may violate, or none if this one violates none.
+    requirements: Sequence[Requirement]
+
+    def at_risk(self, outcomes: Outcomes, scenario: Scenario) -> Sequence[Requirement]:
+        """Return those `requirements` in whose signature something fails. The others fare as in normal operation."""
+        if outcomes.ways.choices:
+            return self.requirements
+        failed = scenario.units
+        touched = []
+        for requirement in self.requirements:
+            signature = outcomes.signatures.of(requirement)
+            if signature is None or not failed.isdisjoint(signature.parts):
+                touched.append(requirement)
+        if len(touched) < len(self.requirements):
+            outcomes.cross_check.relies_on(Trusted.REDUCED_NETWORK, [Property.FAULT_TOLERANCE])
+        return touched
+
+
 def _beyond_leaves(outcomes: Outcomes, colours: Sequence[Scenario]) -> list[Scenario]:
     """Omit the colours in which only leaves and their links fail. Pruning leaves little of their search."""
     leaves = outcomes.pruner.for_delivery.leaves
@@ -368,7 +324,12 @@ def _beyond_leaves(outcomes: Outcomes, colours: Sequence[Scenario]) -> list[Scen
 
 
 class ScreenedLevels:
-    """The levels of one topology. `normal` is the verdict of normal operation, or None if its check did not finish."""
+    """The levels of one topology. `normal` is the verdict of normal operation, or None if its check did not finish.
+
+    The search of a level encodes the whole network, although a level may have one topic. With many levels, the solver
+    therefore screens all their requirements at once, under the failures of all levels (see `screening`). A level with
+    no requirement at risk survives its own failures, which are among those.
+    """
 
     def __init__(self, outcomes: Outcomes, normal: DeliveryVerdict | None, spread: ScreeningSpread | None) -> None:
         self._outcomes = outcomes

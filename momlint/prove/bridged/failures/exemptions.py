@@ -1,13 +1,14 @@
-"""Decides which publishers must reach each subscriber in a failure scenario.
-
-A colour exempts the routes that it disconnects (see `exemptions`). A tolerated failure exempts only those with an
-unprotected end that it cuts off from the core, and those that `lost_streams` accepts.
-
-Decides which required routes of a bridged topology need not deliver in a failure scenario.
+"""Decides which required routes of a bridged topology need not deliver in a failure scenario.
 
 A route is exempt if one of its ends has failed and has no failover target, or if no chain of working links joins its
 ends. ``takeover`` moves the clients of a failed broker to a failover target. Such a route is exempt only if it would
 have no chain of working links even with its original ends working, or if ``failures.unprotected`` lets it be cut.
+
+A colour exempts all such routes. A tolerated failure exempts only those with an unprotected end that it cuts off from
+the core, and those that `LostStreams` accepts.
+
+`RequiredPublishers` tells the search which publishers must reach each subscriber. `RouteCensus` counts the exempt
+routes for the verdict.
 """
 
 from __future__ import annotations
@@ -15,22 +16,41 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from functools import cache, cached_property
+from functools import cache, cached_property, lru_cache
 from itertools import chain
-from typing import NamedTuple
+from typing import Literal, NamedTuple, TypeAlias
 
 from momlint.base.components import strong_components
-from momlint.findings import Draft, RelatedDraft
+from momlint.findings import Place
 from momlint.findings.verdict import ExemptionReason, ExemptRoute
-from momlint.model.bridged.form import BridgedNetwork, ids_on_path
+from momlint.model.bridged.form import BridgedNetwork
 from momlint.model.bridged.picks import Way
-from momlint.model.bridged.requirements import Requirement, Subscriber
-from momlint.model.bridged.scenarios import Scenario, is_tolerated
+from momlint.model.bridged.requirements import Binding, Requirement, Subscriber, requirements_of
+from momlint.model.bridged.scenarios import (
+    Scenario,
+    changing_network,
+    failover_targets_of,
+    is_tolerated,
+    split_nodes,
+    tolerance_of,
+    tolerated,
+)
+from momlint.model.bridged.stores import has_topic_stores
 from momlint.model.failures import FailureCounter
+from momlint.model.topology.membership import declared_members
+from momlint.model.topology.resolved import Colour, Topology
+from momlint.model.topology.takeover import ROLES
 from momlint.prove.bridged.deliveries.paths import LostStreams
 from momlint.prove.bridged.graph.arrivals import bit_set, members_of
-from momlint.prove.exemptions import core_of
-from momlint.rules.failures import CutRoutes
+from momlint.prove.bridged.loops.search import Outcomes
+from momlint.prove.conclusions import Ledger
+from momlint.prove.exemptions import ClientLosses, CutRoutes, RouteEnds, core_of, separate_entries
+
+#: The search for idle items visits at most this many brokers and arcs.
+_MAX_WORK = 300_000
+
+#: Why the tolerated failures leave no route to check.
+NoRouteLeft: TypeAlias = Literal["ends stop", "ends stop or are cut off"]
 
 
 class RequiredPublishers:
@@ -161,6 +181,16 @@ class Exempt:
     cut: list[tuple[str | int, int, Subscriber]] = field(default_factory=list)
     #: All exempt routes, in the same form.
     listed: list[tuple[str | int, int, Subscriber]] = field(default_factory=list)
+
+    def joined(self, other: Exempt) -> Exempt:
+        """Return the exempt routes of both. They must be about different routes."""
+        return Exempt(
+            self.routes + other.routes,
+            self.stranded + other.stranded,
+            self.moved | other.moved,
+            self.cut + other.cut,
+            self.listed + other.listed,
+        )
 
 
 class ScenarioExemptions:
@@ -370,28 +400,6 @@ def _names(net: BridgedNetwork, owner: str | int, publisher: int, subscriber: Su
     return topic, net.names[net.owners[publisher]], net.names[net.owners[subscriber.broker]]
 
 
-def explain_takeover(draft: Draft, scenario: Scenario, exempt: Exempt) -> Draft:
-    """Point to ``takeover`` if a finding is about a moved route that has no chain of working links."""
-    net = scenario.normal
-    source, destination = ends = draft.data.get("source"), draft.data.get("broker")
-    if draft.code != "MOM803":
-        return draft
-    is_moved_route = any(
-        net.names[broker] == destination and source in ids_on_path(net, [*members_of(publishers)])
-        for (_, broker), publishers in exempt.moved.items()
-    )
-    if not is_moved_route:
-        return draft
-    related = [
-        RelatedDraft(place, f"the {noun} of `{net.names[failed]}` move to `{net.names[target]}`")
-        for failed, place in net.topology.takeover_places.items()
-        for noun, target in scenario.moved.takeovers(failed)
-        if net.names[target] in ends
-    ]
-    help_ = f"add a standby address or a link that leads from `{source}` to `{destination}`, or change `takeover`"
-    return replace(draft, help=help_, related=(*draft.related, *related))
-
-
 def exempt_when_tolerated(all_routes: Iterable[RouteGroup], tolerance: FailureCounter) -> Counter[str | None]:
     """Count the exempt routes by ledger key, once for each tolerated failure."""
 
@@ -422,3 +430,223 @@ def _sources(net: BridgedNetwork) -> list[int]:
         for broker in component:
             sources[broker] = reaching
     return sources
+
+
+def client_brokers(requirements: Iterable[Requirement]) -> Iterator[RouteEnds]:
+    """Yield the brokers to which the clients of each requirement connect."""
+    for requirement in requirements:
+        yield RouteEnds(requirement.entry, requirement.publishers, [*map(_broker_of, requirement.subscribers)])
+
+
+def _broker_of(subscriber: Subscriber) -> int:
+    """Return the broker to which a subscriber connects. The node of a JetStream consumer is none."""
+    queue = subscriber.queue
+    return subscriber.broker if queue is None or queue.inlet.consumer is None else queue.broker
+
+
+def has_failed_targets(topology: Topology, colour: Colour, names: Sequence[str]) -> bool:
+    """Return whether MOM409 reports one of the named brokers for a colour."""
+    designed = [cluster for cluster in topology.clusters if cluster.is_designed and cluster.name in names]
+    if not all(cluster.is_unprotected for cluster in designed):
+        return True
+    down = set(colour.failed_brokers)
+    for failed in down.intersection(topology.takeover_places).difference(declared_members(topology)):
+        lists = [targets for _, targets in topology.takeover[failed].by_noun() if targets]
+        if topology.brokers[failed].id in names and any(map(down.issuperset, lists)):
+            return True
+    return False
+
+
+class RouteCensus:
+    """The routes of some `requirements`, and those of the subscriptions.
+
+    If ``shop`` fails and nothing takes over its clients, the route from ``shop`` to ``hq`` has no messages to deliver.
+    It is exempt, and the verdict counts it apart. If it is the only route, the scenario proves nothing.
+    """
+
+    def __init__(self, outcomes: Outcomes, requirements: Sequence[Requirement]) -> None:
+        self._outcomes = outcomes
+        self._net = outcomes.net
+        self._requirements = requirements
+
+    @cached_property
+    def all_routes(self) -> list[RouteGroup]:
+        """Return the routes of the entries of ``topics``, and then those of the subscriptions."""
+        return [*self.entry_routes, *self.subscription_routes]
+
+    @cached_property
+    def entry_routes(self) -> list[RouteGroup]:
+        """Return the routes of the entries of ``topics``."""
+        publisher_set = lru_cache(maxsize=1)(bit_set)  # consecutive entries often have the same publishers
+        routes = []
+        topics = [topic for topic in self._net.topology.topics if self._outcomes.has_entry(topic.name)]
+        for topic, _, subscribers, *_ in requirements_of(self._net, topics):
+            routes.append(RouteGroup(topic.name, publisher_set(tuple(topic.named_publishers)), subscribers))
+            for client in topic.clients_in("publishers"):
+                routes.append(RouteGroup(topic.name, 1 << client.broker, subscribers, from_client=True))
+        return routes
+
+    @cached_property
+    def subscription_routes(self) -> list[RouteGroup]:
+        """Return the routes from the publishers that no entry lists for a subscription.
+
+        A subscription without such a publisher counts as one local route, unless it is a binding or part of an entry.
+        """
+        net, sources, split = self._net, self._outcomes.listed.sources, split_nodes(self._net)
+        routes = []
+        for number, need in enumerate(net.wanted):
+            if not self._outcomes.has_entry(need.entry):
+                continue
+            local = 1 << need.broker
+            publishers = sources.get(number, 0) & (-1 if need.broker in split else ~local)
+            if publishers or not (need.local or need.required):
+                subscriber = (Binding if need.local else Subscriber)(need.broker, need.place)
+                routes.append(RouteGroup(number, publishers or local, (subscriber,)))
+        return routes
+
+    def stranded_in(self, scenario: Scenario, exemptions: ScenarioExemptions, exempt: Exempt) -> list[str] | None:
+        """If a colour leaves no route to check, name its brokers whose clients nothing takes over. Else return None."""
+        colour = scenario.colour
+        if colour is None or not (self._leaves_no_route(exempt) and self._local_clusters <= scenario.down):
+            return None
+        stranded = exemptions.stranded_ends(self.all_routes)
+        return None if has_failed_targets(self._net.topology, colour, stranded) else stranded
+
+    def cut_in(self, scenario: Scenario, exempt: Exempt) -> list[CutRoutes]:
+        """Return the routes that a colour cuts. For a tolerated failure, those are violations instead."""
+        if scenario.colour is None or not exempt.cut or is_tolerated(scenario):
+            return []
+        return cut_routes(scenario, exempt, self._normal_exemptions)
+
+    def _leaves_no_route(self, exempt: Exempt) -> bool:
+        """Return whether a colour exempts every route, although some have links in normal operation."""
+        count = exempt.routes.total()
+        if not count or count < self._route_count:
+            return False
+        return self._normal_exemptions.count(self.all_routes).routes.total() < count
+
+    def count_tolerated(self, routes: Sequence[RouteGroup], ledger: Ledger) -> NoRouteLeft | None:
+        """Record the `routes` that tolerated failures exempt. Return why none is left, if so. Raises `TooLarge`."""
+        topology = self._net.topology
+        tolerance = tolerance_of(self._net)
+        is_empty = False
+        if tolerance.stops_brokers:
+            exempt = exempt_when_tolerated(routes, tolerance)
+            ledger.exempt.update(exempt)
+            if exempt.total():
+                ledger.name_exempt(named_when_tolerated(self._net, routes, tolerance))
+            is_empty = 0 < exempt.total() == tolerance.failures * sum(part.size for part in routes)
+        if not (is_empty or self._cuts_off_every_route()):
+            return None
+        if any(ClientLosses(topology).lost_clients(client_brokers(self._requirements))):
+            return None
+        if any(tolerance.exempting(cluster, cluster) < tolerance.failures for cluster in self._local_clusters):
+            return None
+        return "ends stop" if is_empty else "ends stop or are cut off"
+
+    def _cuts_off_every_route(self) -> bool:
+        """Return whether each tolerated failure stops an end of every route, or cuts an unprotected end off."""
+        topology = self._net.topology
+        # The failure of a member of a cluster leaves the routes in place.
+        if not topology.unprotected or topology.clusters or self._net.publishes_anything:
+            return False
+        if not self._has_required_route(Scenario(self._net, ())):
+            return False
+        has_failures = False
+        for scenario in changing_network(self._net):
+            has_failures = True
+            if self._has_required_route(scenario):
+                return False
+        return has_failures
+
+    def _has_required_route(self, scenario: Scenario) -> bool:
+        """Return whether a scenario requires a delivery, other than one that begins and ends at its home broker."""
+        connected = RequiredPublishers(scenario, self._requirements)
+        for requirement in self._requirements:
+            moved = requirement.moved(scenario.moved)
+            publishers = bit_set(set(moved.publishers))
+            for subscriber in moved.subscribers:
+                required = publishers & connected(requirement.topic.name, subscriber.broker)
+                if not scenario.moved.has_takeover:
+                    required &= ~(1 << subscriber.broker)
+                if required:
+                    return True
+        return False
+
+    @cached_property
+    def _normal_exemptions(self) -> ScenarioExemptions:
+        return ScenarioExemptions(Scenario(self._net, ()))
+
+    @cached_property
+    def _local_clusters(self) -> set[int]:
+        """Return the clusters with both ends of a route. It needs their stores, although no count has it."""
+        numbers = self._net.numbers
+        clusters: set[int] = set()
+        for cluster in filter(has_topic_stores, self._net.topology.clusters):
+            clusters.update(numbers[node] for node in cluster.nodes if node in numbers)
+        local: set[int] = set()
+        for requirement in self._requirements:
+            local |= clusters.intersection(requirement.publishers, (end.broker for end in requirement.subscribers))
+        return local
+
+    @cached_property
+    def _route_count(self) -> int:
+        return sum(routes.size for routes in self.all_routes)
+
+
+def idle_unprotected(net: BridgedNetwork, requirements: Sequence[Requirement]) -> Iterator[Place]:
+    """Yield each item of ``unprotected`` that exempts no route. With too many failures, any route counts as exempt."""
+    topology, tolerate = net.topology, net.topology.tolerate
+    if tolerate is None or topology.incomplete:
+        return
+    idle = {place: bit_set(topology.with_hosted(brokers)) for place, brokers in separate_entries(topology).items()}
+    for ends in _exempt_ends(net, requirements):
+        idle = {place: brokers for place, brokers in idle.items() if not brokers & ends}
+        if not idle:
+            return
+    yield from idle
+
+
+def _exempt_ends(net: BridgedNetwork, requirements: Sequence[Requirement]) -> Iterator[int]:
+    """Yield sets of brokers at which an exempt route may have an end, or its stream."""
+    topology, publishers_of = net.topology, _publishers_by_subscriber(net, requirements)
+    assert topology.tolerate is not None
+    placements = {topic.placement for topic in topology.topics}
+    holders = (node for cluster in topology.clusters if cluster.name in placements for node in cluster.nodes)
+    yield bit_set(net.numbers[node] for node in holders if node in net.numbers)
+    is_large = tolerance_of(net).failures * (len(net.outs) + len(net.arcs)) > _MAX_WORK
+    has_choices = topology.has_address_choices or any(topic.clients for topic in topology.topics)
+    if is_large or has_choices or topology.tolerate.domain_counts:
+        ends = bit_set(publishers_of)
+        for publishers in publishers_of.values():
+            ends |= publishers
+        yield _with_targets(net, ends)
+        return
+    for scenario in tolerated(net):
+        exemptions, ends = ScenarioExemptions(scenario), 0
+        for subscriber, publishers in publishers_of.items():
+            if exempt := exemptions.cut_off(publishers, subscriber):
+                ends |= exempt | 1 << subscriber
+        yield ends | _with_targets(net, ends & bit_set(scenario.down))
+
+
+def _with_targets(net: BridgedNetwork, brokers: int) -> int:
+    """Add their failover targets to a set of brokers."""
+    targets: set[int] = set()
+    for broker in members_of(brokers):
+        for role in ROLES:
+            targets.update(failover_targets_of(net, broker, role))
+    return brokers | bit_set(targets)
+
+
+def _publishers_by_subscriber(net: BridgedNetwork, requirements: Sequence[Requirement]) -> dict[int, int]:
+    """Return the publishers that each broker may need. Without publications, a subscription may need any."""
+    publishers_of: dict[int, int] = defaultdict(int)
+    for requirement in map(Requirement.with_picks, requirements):
+        publishers = bit_set(set(requirement.publishers))
+        for subscriber in requirement.subscribers:
+            publishers_of[subscriber.broker] |= publishers
+    if net.publishes_anything:
+        everyone = bit_set(net.published_at)
+        publishers_of.update((need.broker, everyone) for need in net.wanted if not need.required)
+    return publishers_of

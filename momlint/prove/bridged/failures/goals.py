@@ -1,8 +1,8 @@
 """Encodes the violations that a tolerated failure can cause, as the goals of one solver query.
 
-A goal is one possible violation of a requirement. Each topic class becomes a graph of hops over the
-union of all failures, in which each node has the condition under which it works (see `smt_failures` and `smt_graphs`).
-A goal holds if a message misses a subscriber in that graph, arrives too late or reaches a forbidden target.
+A goal is one possible violation of a requirement. Each topic class becomes a graph of hops over the union of all
+failures, in which each node has the condition under which it works (see `FailureModel` and `solver_graphs`). A goal
+holds if a message misses a subscriber in that graph, arrives too late or reaches a forbidden target.
 
 A graph is *relaxed* if it ignores visited sets or demand, so it may have paths that the topology lacks.
 """
@@ -53,43 +53,6 @@ from momlint.solvers.bridged.tolerance import ConditionalGraph, DeliveryQuery, G
 _UNCHANGED = Rewritten()
 #: Pairs of a rule code and the key of an entry of ``topics`` that violates it.
 Violations: TypeAlias = frozenset[tuple[str, str]]
-
-
-class ViolationGoal(NamedTuple):
-    """A violation of the rule `code` by the entry `key` of ``topics``. `subject` distinguishes its findings.
-
-    The goal holds under every failure that has the violation. If `is_exact`, it holds under no other failure.
-    """
-
-    code: str
-    key: str
-    subject: Hashable = None
-    is_exact: bool = False
-
-    def is_among(self, violations: Violations) -> bool:
-        """Return whether some violations include one of the same rule by the same entry."""
-        return (self.code, self.key) in violations
-
-
-def violations_of(verdict: DeliveryVerdict) -> Violations:
-    """Return the violations in the verdict of a tolerated failure."""
-    routes_by_code: dict[str, Iterable[tuple[str, object]]] = {
-        "MOM502": (*verdict.undelivered, *(key[:2] for key in verdict.stopped)),
-        # The solver does not tell a cut route from one that is lost over a chain of links.
-        "MOM510": (*verdict.cut_beyond, *verdict.undelivered),
-        "MOM601": verdict.too_slow,
-        "MOM602": verdict.too_far,
-        "MOM819": verdict.leaked,
-    }
-    return frozenset((code, key) for code, routes in routes_by_code.items() for key, _ in routes)
-
-
-class _Target(NamedTuple):
-    """The condition that a client is at a broker, the nodes that serve it, and the set of origins that do not count."""
-
-    is_there: Condition
-    nodes: Nodes
-    ignored: int
 
 
 class Goals:
@@ -466,6 +429,43 @@ class Goals:
 
     def _name(self, goal: ViolationGoal) -> str:
         return self.names.setdefault(goal, f"goal{len(self.names)}")
+
+
+class ViolationGoal(NamedTuple):
+    """A violation of the rule `code` by the entry `key` of ``topics``. `subject` distinguishes its findings.
+
+    The goal holds under every failure that has the violation. If `is_exact`, it holds under no other failure.
+    """
+
+    code: str
+    key: str
+    subject: Hashable = None
+    is_exact: bool = False
+
+    def is_among(self, violations: Violations) -> bool:
+        """Return whether some violations include one of the same rule by the same entry."""
+        return (self.code, self.key) in violations
+
+
+def violations_of(verdict: DeliveryVerdict) -> Violations:
+    """Return the violations in the verdict of a tolerated failure."""
+    routes_by_code: dict[str, Iterable[tuple[str, object]]] = {
+        "MOM502": (*verdict.undelivered, *(key[:2] for key in verdict.stopped)),
+        # The solver does not tell a cut route from one that is lost over a chain of links.
+        "MOM510": (*verdict.cut_beyond, *verdict.undelivered),
+        "MOM601": verdict.too_slow,
+        "MOM602": verdict.too_far,
+        "MOM819": verdict.leaked,
+    }
+    return frozenset((code, key) for code, routes in routes_by_code.items() for key, _ in routes)
+
+
+class _Target(NamedTuple):
+    """The condition that a client is at a broker, the nodes that serve it, and the set of origins that do not count."""
+
+    is_there: Condition
+    nodes: Nodes
+    ignored: int
 
 
 def _has_budget(requirement: Requirement) -> bool:

@@ -1,17 +1,10 @@
 """Builds the graphs of a tolerance query, which asks a solver about all tolerated failures at once.
 
 Each graph holds the hops of a message in the *union*: the topology with the arcs of every possible failover (see
-`smt_failures`). Each hop has the condition under which its arc works. A *port* is a broker with a topic prefix, and
+`FailureModel`). Each hop has the condition under which its arc works. A *port* is a broker with a topic prefix, and
 a *channel* holds the filters of one arc that lead from one port to another.
 
-Replaces a graph that ignores visited sets with enough real paths for each route.
-
-In a mesh, such a graph has a detour in every failure, so the solver could rule out none. A path that visits no broker
-twice is a real one. This module takes a shortest such path, fails each of its parts in turn, and takes another path
-where none is left. For two failed links and paths of four links, that is at most 21 cases, however large the mesh.
-
-The solver then asks whether a tolerated failure breaks all those paths. It does not rely on this search: a missing path
-only makes a failure a suspect.
+A graph that ignores visited sets has paths that the topology lacks. `along_spare_paths` replaces it with real ones.
 """
 
 from __future__ import annotations
@@ -66,55 +59,6 @@ _MAX_CASES: Final = 20_000
 
 #: The variables of the units that have failed.
 _Failure: TypeAlias = frozenset[str]
-
-
-class BoundedScope(FilterIndex):
-    """An index of the link filters that raises `TooLarge` once a search has asked it about too many spots."""
-
-    def __init__(self, net: BridgedNetwork) -> None:
-        super().__init__(net)
-        self._left = self._most = _most_steps(net)
-
-    def renew(self) -> None:
-        """Allow another search."""
-        self._left = self._most
-
-    def arcs(self, broker: int, prefix: Tokens) -> Sequence[int]:
-        """Return the arcs of a broker that may forward the topics with a prefix. Raises `TooLarge`."""
-        self._left -= 1
-        if self._left < 0:
-            raise TooLarge
-        return super().arcs(broker, prefix)
-
-
-def _most_steps(net: BridgedNetwork) -> int:
-    return _MAX_STEPS + _MAX_STEPS_PER_FILTER * sum(len(arc.entries) for arc in net.arcs)
-
-
-def without_visited_sets(net: BridgedNetwork) -> BridgedNetwork:
-    """Return a topology in which no message records the brokers that it visits."""
-    return replace(net, identity=(None,) * len(net.identity)) if net.remembers else net
-
-
-class Unrolled(NamedTuple):
-    """The graph of a class, the nodes that have the message at each spot, and the step of each node that is a hop.
-
-    With `grows`, the graph lacks the hops of a topic that keeps growing. With `forgets`, it ignores visited sets.
-    With `has_race`, the order of arrival may decide where a message is delivered. With `gates`, the picks may.
-    """
-
-    graph: ConditionalGraph
-    nodes: dict[BrokerTopic, Nodes]
-    hops: dict[int, UnrolledHop]
-    grows: bool
-    forgets: bool
-    has_race: bool = False
-    gates: Gates = ()
-
-    @property
-    def starts(self) -> list[tuple[int, int]]:
-        """Return the broker and the node of each origin."""
-        return [(broker, nodes[0]) for (broker, _), nodes in self.nodes.items() if nodes[0] < self.graph.origins]
 
 
 class Graphs:
@@ -327,6 +271,55 @@ class Graphs:
         )
 
 
+class BoundedScope(FilterIndex):
+    """An index of the link filters that raises `TooLarge` once a search has asked it about too many spots."""
+
+    def __init__(self, net: BridgedNetwork) -> None:
+        super().__init__(net)
+        self._left = self._most = _most_steps(net)
+
+    def renew(self) -> None:
+        """Allow another search."""
+        self._left = self._most
+
+    def arcs(self, broker: int, prefix: Tokens) -> Sequence[int]:
+        """Return the arcs of a broker that may forward the topics with a prefix. Raises `TooLarge`."""
+        self._left -= 1
+        if self._left < 0:
+            raise TooLarge
+        return super().arcs(broker, prefix)
+
+
+def _most_steps(net: BridgedNetwork) -> int:
+    return _MAX_STEPS + _MAX_STEPS_PER_FILTER * sum(len(arc.entries) for arc in net.arcs)
+
+
+def without_visited_sets(net: BridgedNetwork) -> BridgedNetwork:
+    """Return a topology in which no message records the brokers that it visits."""
+    return replace(net, identity=(None,) * len(net.identity)) if net.remembers else net
+
+
+class Unrolled(NamedTuple):
+    """The graph of a class, the nodes that have the message at each spot, and the step of each node that is a hop.
+
+    With `grows`, the graph lacks the hops of a topic that keeps growing. With `forgets`, it ignores visited sets.
+    With `has_race`, the order of arrival may decide where a message is delivered. With `gates`, the picks may.
+    """
+
+    graph: ConditionalGraph
+    nodes: dict[BrokerTopic, Nodes]
+    hops: dict[int, UnrolledHop]
+    grows: bool
+    forgets: bool
+    has_race: bool = False
+    gates: Gates = ()
+
+    @property
+    def starts(self) -> list[tuple[int, int]]:
+        """Return the broker and the node of each origin."""
+        return [(broker, nodes[0]) for (broker, _), nodes in self.nodes.items() if nodes[0] < self.graph.origins]
+
+
 def _with_subscribers(copies: DuplicateGraph, subscribers: Sequence[Need]) -> DuplicateGraph:
     """Return a graph of ports in which every fault may affect all the subscribers of its family."""
     reading = frozenset(need.requirement or "" for need in subscribers)
@@ -386,7 +379,16 @@ def _stops(copies: DuplicateGraph, unrolled: Unrolled) -> Iterator[tuple[int, in
 
 
 def along_spare_paths(delivery: DeliveryQuery, model: FailureModel) -> DeliveryQuery | None:
-    """Return the `lost` routes of a query in a graph of real paths, or None if that takes too many cases."""
+    """Return the `lost` routes of a query in a graph of real paths, or None if that takes too many cases.
+
+    In a mesh, such a graph has a detour in every failure, so the solver could rule out none. A path that visits no
+    broker twice is a real one. The search takes a shortest such path, fails each of its parts in turn, and takes
+    another path where none is left. For two failed links and paths of four links, that is at most 21 cases, however
+    large the mesh.
+
+    The solver then asks whether a tolerated failure breaks all those paths. It does not rely on this search: a missing
+    path only makes a failure a suspect.
+    """
     search = _PathSearch(delivery, model)
     paths: dict[Nodes, None] = {}
     for routes in delivery.lost:

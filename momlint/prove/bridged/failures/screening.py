@@ -9,7 +9,7 @@ Workers run more and smaller tasks. The subjects at risk are the same, because t
 The screening of colours tolerates the loss of one group, with a group for each colour. It also asks which of the groups
 put a subject at risk.
 
-Builds the parts of the solver's queries about tolerated failures, which `screening` and `suspects` share.
+`SuspectCriteria` says what to look for. `tolerated_failures` builds its queries from the same parts.
 """
 
 from __future__ import annotations
@@ -53,48 +53,33 @@ REFINE_UP_TO = 5_000
 _FEW_REPLAYS = 32
 
 
-class ScreeningTask(NamedTuple):
-    """Some subjects of one kind, in share number `share` of `shares` of the failures.
+class SuspectCriteria(NamedTuple):
+    """What makes a failure a suspect."""
 
-    Each subject lists the positions of its requirements in the criteria. An ``alike`` one lists only its first.
-    """
+    #: It violates one of these requirements in a way that the verdict of `normal` operation lacks.
+    requirements: Sequence[Requirement] = ()
+    normal: DeliveryVerdict | None = None
+    #: It causes a loop or duplicate other than these.
+    known: Faults | None = None
+    #: Whether the leaves need not fail.
+    spares_leaves: bool = True
+    #: Whether it is a violation to cut, beyond its uplink, a route with an unprotected end (MOM510).
+    with_cuts: bool = True
+    #: Whether the solver follows topic classes to rule out a loop or duplicate that the ports show.
+    refines_faults: bool = True
+    #: Whether a failure counts for a requirement only if its own service level lets one of the failed units fail.
+    by_level: bool = False
 
-    kind: SubjectKind
-    subjects: Sequence[Sequence[int]] = ((),)
-    share: int = 0
-    shares: int = 1
-
-
-@dataclass(slots=True)
-class Risks:
-    """The answer to some tasks. Requirements are positions in the criteria.
-
-    `kinds` holds the kinds with a subject at risk. `overdue` has the requirements that exceeded their time limit, with
-    that limit. If the solver `has_given_up` on a subject, it is at risk. A screening `by_group` also fills `groups`.
-    """
-
-    kinds: set[str] = field(default_factory=set)
-    requirements: set[int] = field(default_factory=set)
-    overdue: dict[int, float] = field(default_factory=dict)
-    has_given_up: bool = False
-    #: Each kind, with the index of each group whose failure may affect a subject of that kind.
-    groups: set[tuple[SubjectKind, int]] = field(default_factory=set)
-
-    def add(self, other: Risks) -> None:
-        """Add the answer to another task."""
-        self.kinds |= other.kinds
-        self.requirements |= other.requirements
-        self.overdue |= other.overdue
-        self.has_given_up |= other.has_given_up
-        self.groups |= other.groups
-
-
-class ScreeningSpread(Protocol):
-    """Distributes the tasks of a screening over workers."""
-
-    def risks(self, screening: Screening, seconds: float) -> Sequence[Risks] | None:
-        """Answer `Screening.tasks`, which need about `seconds`. Return None to answer them locally."""
-        ...
+    def is_spared(self, outcomes: Outcomes, unit: FailureUnit) -> bool:
+        """Return whether a unit need not fail. A leaf that nothing takes over only exempts its own clients."""
+        if unit.kind != "broker" or not self.spares_leaves:
+            return False
+        leaves, net = outcomes.pruner.leaves, outcomes.net
+        return all(
+            broker in leaves and next(failover_targets_of(net, broker, role), None) is None
+            for broker in unit.brokers
+            for role in ROLES
+        )
 
 
 class Screening:
@@ -273,6 +258,50 @@ class Screening:
         return session
 
 
+class ScreeningTask(NamedTuple):
+    """Some subjects of one kind, in share number `share` of `shares` of the failures.
+
+    Each subject lists the positions of its requirements in the criteria. An ``alike`` one lists only its first.
+    """
+
+    kind: SubjectKind
+    subjects: Sequence[Sequence[int]] = ((),)
+    share: int = 0
+    shares: int = 1
+
+
+@dataclass(slots=True)
+class Risks:
+    """The answer to some tasks. Requirements are positions in the criteria.
+
+    `kinds` holds the kinds with a subject at risk. `overdue` has the requirements that exceeded their time limit, with
+    that limit. If the solver `has_given_up` on a subject, it is at risk. A screening `by_group` also fills `groups`.
+    """
+
+    kinds: set[str] = field(default_factory=set)
+    requirements: set[int] = field(default_factory=set)
+    overdue: dict[int, float] = field(default_factory=dict)
+    has_given_up: bool = False
+    #: Each kind, with the index of each group whose failure may affect a subject of that kind.
+    groups: set[tuple[SubjectKind, int]] = field(default_factory=set)
+
+    def add(self, other: Risks) -> None:
+        """Add the answer to another task."""
+        self.kinds |= other.kinds
+        self.requirements |= other.requirements
+        self.overdue |= other.overdue
+        self.has_given_up |= other.has_given_up
+        self.groups |= other.groups
+
+
+class ScreeningSpread(Protocol):
+    """Distributes the tasks of a screening over workers."""
+
+    def risks(self, screening: Screening, seconds: float) -> Sequence[Risks] | None:
+        """Answer `Screening.tasks`, which need about `seconds`. Return None to answer them locally."""
+        ...
+
+
 def _needs_of_levels(requirements: Sequence[Requirement], model: FailureModel) -> dict[str, Condition]:
     """Return, for each requirement with its own ``among``, the condition that one of those brokers has failed."""
     needs = {}
@@ -310,35 +339,6 @@ def _divided(items: Sequence[T], most: int) -> list[Sequence[T]]:
     """Cut a sequence into at most `most` slices of nearly equal length."""
     count = min(len(items), most)
     return [items[len(items) * number // count : len(items) * (number + 1) // count] for number in range(count)]
-
-
-class SuspectCriteria(NamedTuple):
-    """What makes a failure a suspect."""
-
-    #: It violates one of these requirements in a way that the verdict of `normal` operation lacks.
-    requirements: Sequence[Requirement] = ()
-    normal: DeliveryVerdict | None = None
-    #: It causes a loop or duplicate other than these.
-    known: Faults | None = None
-    #: Whether the leaves need not fail.
-    spares_leaves: bool = True
-    #: Whether it is a violation to cut, beyond its uplink, a route with an unprotected end (MOM510).
-    with_cuts: bool = True
-    #: Whether the solver follows topic classes to rule out a loop or duplicate that the ports show.
-    refines_faults: bool = True
-    #: Whether a failure counts for a requirement only if its own service level lets one of the failed units fail.
-    by_level: bool = False
-
-    def is_spared(self, outcomes: Outcomes, unit: FailureUnit) -> bool:
-        """Return whether a unit need not fail. A leaf that nothing takes over only exempts its own clients."""
-        if unit.kind != "broker" or not self.spares_leaves:
-            return False
-        leaves, net = outcomes.pruner.leaves, outcomes.net
-        return all(
-            broker in leaves and next(failover_targets_of(net, broker, role), None) is None
-            for broker in unit.brokers
-            for role in ROLES
-        )
 
 
 def add_port_faults(query: ToleranceQuery) -> None:

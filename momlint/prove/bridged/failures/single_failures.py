@@ -1,26 +1,11 @@
 """Computes what each single failure interrupts. In a large topology, most need no search of their own.
 
-A fleet has thousands of single failures, and nearly all concern one leaf. `branches` and `outages` decide those from
-one search of normal operation. They know nothing of budgets, ``never``, clients, choices or a takeover.
+A fleet has thousands of single failures, and nearly all concern one leaf. `Shortcuts` decides those from one search of
+normal operation: with `TreeBranches` in a tree, and with `Outages` where there are cycles or standbys. The shortcuts
+know nothing of budgets, ``never``, clients, choices or a takeover.
 
-A delivery is a pair of a publishing broker and a subscription. `Deliveries` maps the position of each subscription in
+A *delivery* is a pair of a publishing broker and a subscription. `Deliveries` maps the position of each subscription in
 `BridgedNetwork.wanted` to its publishers, as an integer with one bit per broker.
-
-Computes which deliveries a failure in a tree of brokers interrupts, without a new search.
-
-A branch is a broker of a tree and all brokers below it. Every path into or out of a branch uses the link at its root. A
-failure there interrupts exactly the deliveries with one end in the branch, provided that no delivery depends on a
-detour out of the branch and back.
-
-A *delivery* pairs a publishing broker with a subscription in `net.wanted`. Sets of either are bit masks.
-
-Computes which deliveries a single failure interrupts in a topology with cycles or standbys.
-
-Each topic class has one state graph, which also holds the links that exist only after a failover. A failure disables
-some links and enables others. Only the classes that depend on the failed unit are propagated again, and no new classes
-are needed.
-
-A *delivery* pairs a publishing broker with a subscription in `net.wanted`. Sets of either are bit masks.
 """
 
 from __future__ import annotations
@@ -34,14 +19,14 @@ from typing import NamedTuple, TypeAlias
 
 from momlint.base.components import connected
 from momlint.base.errors import TooLarge
-from momlint.findings import Draft
 from momlint.model.bridged.families import TopicFamily, broker_channels, families_of
 from momlint.model.bridged.form import BridgedNetwork
 from momlint.model.bridged.link_filters import PrefixIndex, prefix_after, prefix_of
 from momlint.model.bridged.requirements import Requirement, Subscriber
-from momlint.model.bridged.scenarios import Scenario, movable_brokers, split_nodes
+from momlint.model.bridged.scenarios import MAX_FAILURES, Scenario, elements, may_fail, movable_brokers, split_nodes
 from momlint.model.bridged.topic_class import Group, Rewritten
 from momlint.model.topology.forbidden import NO_BROKERS
+from momlint.model.topology.resolved import Tolerate
 from momlint.prove.bridged.deliveries.judge import check_requirements
 from momlint.prove.bridged.deliveries.violations import DeliveryVerdict
 from momlint.prove.bridged.failures.exemptions import RequiredPublishers, ScenarioExemptions
@@ -61,6 +46,155 @@ SHARE_FROM = 5_000
 Unit: TypeAlias = str | int
 #: A class is expensive to propagate if it has more nodes than this.
 _WIDE = 200
+
+
+class Shortcuts:
+    """The single failures whose effect on some deliveries needs no search. Raises `TooLarge`."""
+
+    def __init__(self, outcomes: Outcomes, deliveries: NormalDeliveries) -> None:
+        net = outcomes.net
+        self._outcomes, self._deliveries = outcomes, deliveries
+        # The shortcuts assume that any remaining path delivers, and that a delivery joins two brokers.
+        is_local = (sources >> net.wanted[number].broker & 1 for number, sources in deliveries.sources.items())
+        self._coverage = None if net.has_choices or any(is_local) else _coverage(outcomes)
+        self._branches = None if self._coverage is None else TreeBranches(net, self._coverage, deliveries.sources)
+
+    @staticmethod
+    def cover(net: BridgedNetwork, requirements: Sequence[Requirement]) -> bool:
+        """Return whether the shortcuts suit some requirements, which must ask only that topics reach subscriptions."""
+        if net.topology.has_address_choices or net.topology.partial_topics:
+            return False
+        for requirement in requirements:
+            topic = requirement.topic
+            is_derived = (
+                requirement.subscription is not None and not topic.has_latency_budget and topic.max_hops is None
+            )
+            if not (is_derived or topic.is_plain):
+                return False
+        return True
+
+    def is_cheap(self, scenario: Scenario) -> bool:
+        """Return whether a shortcut `decides` a failure without following a widely forwarded topic."""
+        unit = _single_unit(scenario)
+        if self._branches is None or unit is None:
+            return False
+        return self._branches.decides(unit) or (self._outages is not None and self._outages.is_cheap(unit))
+
+    def decides(self, scenario: Scenario) -> bool:
+        """Return whether `loss` and `after_tolerated` apply to a failure."""
+        unit = _single_unit(scenario)
+        if self._branches is None or unit is None:
+            return False
+        return self._branches.decides(unit) or self._outages is not None
+
+    def loss(self, scenario: Scenario, counted: Callable[[Deliveries], Deliveries] | None = None) -> Loss | None:
+        """Return what a failure interrupts, or None if it interrupts nothing. `counted` selects among the losses."""
+        unit = _single_unit(scenario)
+        assert self._branches is not None
+        assert unit is not None
+        if self._branches.decides(unit):
+            self._outcomes.applied["branch failures"] += 1
+            return self._branches.loss(unit, counted)
+        assert self._outages is not None
+        self._outcomes.applied["shared failures"] += 1
+        return self._branches.summarise(*self._outages.lost(unit), counted)
+
+    def after_tolerated(self, scenario: Scenario) -> SingleFailure | None:
+        """Return what a tolerated failure violates, or None if it needs its own search."""
+        if not self.decides(scenario):
+            return None
+        wanted, connected = scenario.normal.wanted, RequiredPublishers.of(scenario, ())
+        cuts: list[tuple[int, int]] = []
+
+        def counted(lost: Deliveries) -> Deliveries:
+            assert connected is not None
+            interrupted, cut = {}, {}
+            for number, sources in lost.items():
+                required = sources and sources & connected(None, wanted[number].broker)
+                cut[number] = required and required & connected.beyond_uplinks(None, wanted[number].broker)
+                interrupted[number] = required & ~cut[number]
+            owners = {(wanted[number].entry, wanted[number].name) for number in interrupted if interrupted[number]}
+            for number, sources in cut.items():
+                if sources and (wanted[number].entry, wanted[number].name) not in owners:
+                    cuts.append((next(members_of(sources)), wanted[number].broker))
+            return interrupted
+
+        lost = self.loss(scenario, None if connected is None else counted)
+        if lost is not None and self.may_have_other_topics(scenario):
+            return None
+        return SingleFailure(lost, min(cuts, default=None))
+
+    def may_have_other_topics(self, scenario: Scenario) -> bool:
+        """Return whether a failure may stop only renamed topics that reach a subscriber, but no required ones."""
+        unit = _single_unit(scenario)
+        assert self._branches is not None
+        assert unit is not None
+        if self._branches.decides(unit) or not self._renames_into_entries:
+            return False
+        # A leaf that loses its only connection loses every topic.
+        return unit not in self._outcomes.pruner.sole_connections
+
+    @cached_property
+    def _renames_into_entries(self) -> bool:
+        net = self._outcomes.net
+        entries = (entry for arc in net.arcs for entry in arc.entries)
+        renamed = PrefixIndex({prefix_after(entry) for entry in entries if entry.add or entry.strip})
+        required = {prefix_of(need.pattern) for need in net.wanted if need.entry is not None}
+        return any(map(renamed.along, required))
+
+    @cached_property
+    def _may_race(self) -> bool:
+        """Return whether the order of arrival may decide a tolerated failure. A standby path may add a race."""
+        net = self._outcomes.net
+        assert self._coverage is not None
+        if not net.has_deduplication or net.topology.tolerate is None:
+            return False
+        if not (net.topology.takeover or movable_brokers(net)):
+            return any(meets_race(net, topic_class) for topic_class in self._coverage.classes)
+        graphs = Graphs(FailureModel(net, is_spared=lambda _: False))
+        union = graphs.model.union
+        try:
+            published = graphs.published(Classes(union, BoundedScope(union)))
+            return any(graphs.has_race(union, topic_class) for topic_class, _ in published)
+        except TooLarge:
+            return True
+
+    @cached_property
+    def _outages(self) -> Outages | None:
+        assert self._coverage is not None
+        if self._may_race:
+            return None  # a remaining path may not deliver in every order of arrival
+        try:
+            return Outages(self._outcomes.net, self._coverage, self._deliveries.sources)
+        except TooLarge:
+            return None  # each failure then gets its own search
+
+
+def single_points_of_failure(outcomes: Outcomes, normal: DeliveryVerdict) -> Iterator[tuple[Scenario, Loss]]:
+    """Yield each single failure outside ``tolerate`` that interrupts a delivery of `normal` operation.
+
+    Raises `TooLarge` if there are too many failures.
+    """
+    net = outcomes.net
+    cases = (net.topology.tolerate or Tolerate()).cases
+    deliveries = NormalDeliveries(net, _advised(outcomes), normal)
+    if not any(deliveries.sources.values()):
+        return
+    if not outcomes.whole:
+        raise TooLarge
+    singles = [Scenario(net, (unit,)) for unit in elements(net) if unit.size == 1 and not may_fail(unit, cases)]
+    shortcuts = Shortcuts(outcomes, deliveries)
+    if sum(not shortcuts.is_cheap(scenario) for scenario in singles) > MAX_FAILURES:
+        raise TooLarge
+    for scenario in map(replace, singles):  # The copy caches the topology, which is then freed.
+        counted = _unless_unprotected(scenario)
+        is_decided = shortcuts.decides(scenario)
+        lost = shortcuts.loss(scenario, counted) if is_decided else None
+        if not is_decided or (lost is not None and shortcuts.may_have_other_topics(scenario)):
+            interrupted = deliveries.interrupted(scenario, at_most=lost)
+            lost = loss_of((interrupted if counted is None else counted(interrupted)).items())
+        if lost is not None:
+            yield scenario, lost
 
 
 class NormalDeliveries:
@@ -141,131 +275,6 @@ def _coverage(outcomes: Outcomes) -> PublicationCoverage | None:
         return None
 
 
-class Shortcuts:
-    """The single failures whose effect on some deliveries needs no search. Raises `TooLarge`."""
-
-    def __init__(self, outcomes: Outcomes, deliveries: NormalDeliveries) -> None:
-        net = outcomes.net
-        self._outcomes, self._deliveries = outcomes, deliveries
-        # The shortcuts assume that any remaining path delivers, and that a delivery joins two brokers.
-        is_local = (sources >> net.wanted[number].broker & 1 for number, sources in deliveries.sources.items())
-        self._coverage = None if net.has_choices or any(is_local) else _coverage(outcomes)
-        self._branches = None if self._coverage is None else TreeBranches(net, self._coverage, deliveries.sources)
-
-    @staticmethod
-    def cover(net: BridgedNetwork, requirements: Sequence[Requirement]) -> bool:
-        """Return whether the shortcuts suit some requirements, which must ask only that topics reach subscriptions."""
-        if net.topology.has_address_choices or net.topology.partial_topics:
-            return False
-        for requirement in requirements:
-            topic = requirement.topic
-            is_derived = (
-                requirement.subscription is not None and not topic.has_latency_budget and topic.max_hops is None
-            )
-            if not (is_derived or topic.is_plain):
-                return False
-        return True
-
-    def is_cheap(self, scenario: Scenario) -> bool:
-        """Return whether a shortcut `decides` a failure without following a widely forwarded topic."""
-        unit = _single_unit(scenario)
-        if self._branches is None or unit is None:
-            return False
-        return self._branches.decides(unit) or (self._outages is not None and self._outages.is_cheap(unit))
-
-    def decides(self, scenario: Scenario) -> bool:
-        """Return whether `loss` and `findings` apply to a failure."""
-        unit = _single_unit(scenario)
-        if self._branches is None or unit is None:
-            return False
-        return self._branches.decides(unit) or self._outages is not None
-
-    def loss(self, scenario: Scenario, counted: Callable[[Deliveries], Deliveries] | None = None) -> Loss | None:
-        """Return what a failure interrupts, or None if it interrupts nothing. `counted` selects among the losses."""
-        unit = _single_unit(scenario)
-        assert self._branches is not None
-        assert unit is not None
-        if self._branches.decides(unit):
-            self._outcomes.applied["branch failures"] += 1
-            return self._branches.loss(unit, counted)
-        assert self._outages is not None
-        self._outcomes.applied["shared failures"] += 1
-        return self._branches.summarise(*self._outages.lost(unit), counted)
-
-    def findings(self, scenario: Scenario) -> list[Draft] | None:
-        """Return MOM502 and MOM510 for a tolerated failure, or None if it needs its own search."""
-        from momlint.rules.bridged.failures.lost_routes import cut_beyond_uplink, loss_finding
-
-        if not self.decides(scenario):
-            return None
-        wanted, connected = scenario.normal.wanted, RequiredPublishers.of(scenario, ())
-        cuts: list[tuple[int, int]] = []
-
-        def counted(lost: Deliveries) -> Deliveries:
-            assert connected is not None
-            interrupted, cut = {}, {}
-            for number, sources in lost.items():
-                required = sources and sources & connected(None, wanted[number].broker)
-                cut[number] = required and required & connected.beyond_uplinks(None, wanted[number].broker)
-                interrupted[number] = required & ~cut[number]
-            owners = {(wanted[number].entry, wanted[number].name) for number in interrupted if interrupted[number]}
-            for number, sources in cut.items():
-                if sources and (wanted[number].entry, wanted[number].name) not in owners:
-                    cuts.append((next(members_of(sources)), wanted[number].broker))
-            return interrupted
-
-        lost = self.loss(scenario, None if connected is None else counted)
-        if lost is not None and self.may_have_other_topics(scenario):
-            return None
-        drafts = [] if lost is None else [loss_finding("MOM502", scenario, lost)]
-        return [*drafts, cut_beyond_uplink(scenario, *min(cuts))] if cuts else drafts
-
-    def may_have_other_topics(self, scenario: Scenario) -> bool:
-        """Return whether a failure may stop only renamed topics that reach a subscriber, but no required ones."""
-        unit = _single_unit(scenario)
-        assert self._branches is not None
-        assert unit is not None
-        if self._branches.decides(unit) or not self._renames_into_entries:
-            return False
-        # A leaf that loses its only connection loses every topic.
-        return unit not in self._outcomes.pruner.sole_connections
-
-    @cached_property
-    def _renames_into_entries(self) -> bool:
-        net = self._outcomes.net
-        entries = (entry for arc in net.arcs for entry in arc.entries)
-        renamed = PrefixIndex({prefix_after(entry) for entry in entries if entry.add or entry.strip})
-        required = {prefix_of(need.pattern) for need in net.wanted if need.entry is not None}
-        return any(map(renamed.along, required))
-
-    @cached_property
-    def _may_race(self) -> bool:
-        """Return whether the order of arrival may decide a tolerated failure. A standby path may add a race."""
-        net = self._outcomes.net
-        assert self._coverage is not None
-        if not net.has_deduplication or net.topology.tolerate is None:
-            return False
-        if not (net.topology.takeover or movable_brokers(net)):
-            return any(meets_race(net, topic_class) for topic_class in self._coverage.classes)
-        graphs = Graphs(FailureModel(net, is_spared=lambda _: False))
-        union = graphs.model.union
-        try:
-            published = graphs.published(Classes(union, BoundedScope(union)))
-            return any(graphs.has_race(union, topic_class) for topic_class, _ in published)
-        except TooLarge:
-            return True
-
-    @cached_property
-    def _outages(self) -> Outages | None:
-        assert self._coverage is not None
-        if self._may_race:
-            return None  # a remaining path may not deliver in every order of arrival
-        try:
-            return Outages(self._outcomes.net, self._coverage, self._deliveries.sources)
-        except TooLarge:
-            return None  # each failure then gets its own search
-
-
 def _single_unit(scenario: Scenario) -> Unit | None:
     """Return the connection or broker that fails, or None if several fail or if clients or streams move."""
     if scenario.homes:
@@ -284,6 +293,19 @@ class Loss(NamedTuple):
     first: tuple[int, int]
     pairs: int
     needs: list[int]
+
+    def keys_in(self, net: BridgedNetwork) -> tuple[str, ...]:
+        """Return the keys of the affected entries of ``topics``."""
+        entries = dict.fromkeys(net.wanted[need].entry for need in self.needs)
+        return tuple(key for key in entries if key is not None)
+
+
+class SingleFailure(NamedTuple):
+    """What one tolerated failure does to the required deliveries."""
+
+    lost: Loss | None
+    #: The brokers of the first route that is cut beyond an unprotected uplink.
+    cut: tuple[int, int] | None
 
 
 def _by_topic(net: BridgedNetwork) -> list[int]:
@@ -320,7 +342,12 @@ def loss_of(
 
 
 class TreeBranches:
-    """The trees of a topology. A unit of failure is a connection's name or a broker's index."""
+    """The trees of a topology. A unit of failure is a connection's name or a broker's index.
+
+    A branch is a broker of a tree and all brokers below it. Every path into or out of a branch uses the link at its
+    root. A failure there interrupts exactly the deliveries with one end in the branch, provided that no delivery
+    depends on a detour out of the branch and back.
+    """
 
     def __init__(self, net: BridgedNetwork, coverage: PublicationCoverage, delivered: Deliveries) -> None:
         self._net = net
@@ -425,7 +452,12 @@ class TreeBranches:
 
 
 class Outages:
-    """The effects of single failures. Raises `TooLarge` if the classes cannot represent all of them."""
+    """The effects of single failures. Raises `TooLarge` if the classes cannot represent all of them.
+
+    Each topic class has one state graph, which also holds the links that exist only after a failover. A failure
+    disables some links and enables others. Only the classes that depend on the failed unit are propagated again, and no
+    new classes are needed.
+    """
 
     def __init__(self, net: BridgedNetwork, coverage: PublicationCoverage, delivered: Deliveries) -> None:
         if net.has_once:
@@ -626,3 +658,41 @@ class _ClassGraph:
                         waiting.append(target)
                 reaching[target] |= sent
         return reaching
+
+
+def _advised(outcomes: Outcomes) -> list[Requirement]:
+    """Return the deliveries that get advice. A file with richer entries of ``topics`` states its own failures."""
+    topology = outcomes.net.topology
+    is_plain = all(topic.is_plain and not topic.allows_duplicates for topic in topology.topics)
+    # The servers of a pool are interchangeable only in the failures that the file declares.
+    has_choices = topology.has_choices or any(
+        link.address_choices for link in topology.links_without_pools or topology.links
+    )
+    advises_entries = is_plain and not (topology.partial_topics or has_choices)
+    advised = []
+    for entry in outcomes.listed.required:
+        # An external broker may have links that the file does not show.
+        publishers = tuple(broker for broker in entry.publishers if not topology.brokers[broker].external)
+        if publishers and (entry.subscription is not None or advises_entries):
+            advised.append(entry if publishers == entry.publishers else entry._replace(publishers=publishers))
+    return advised
+
+
+def interrupted_deliveries(deliveries: NormalDeliveries, scenario: Scenario) -> list[tuple[int, int]]:
+    """Return the publishing broker and the subscription of each delivery that a failure stops. Raises `TooLarge`."""
+    lost = deliveries.interrupted(scenario)
+    return sorted((source, number) for number, sources in lost.items() for source in members_of(sources))
+
+
+def _unless_unprotected(scenario: Scenario) -> Callable[[Deliveries], Deliveries] | None:
+    """Return a function that removes the lost deliveries which have an unprotected end and no chain of links."""
+    if not scenario.normal.topology.unprotected:
+        return None
+    exemptions, wanted = ScenarioExemptions(scenario), scenario.normal.wanted
+
+    def counted(lost: Deliveries) -> Deliveries:
+        return {
+            number: sources & ~exemptions.cut_off(sources, wanted[number].broker) for number, sources in lost.items()
+        }
+
+    return counted

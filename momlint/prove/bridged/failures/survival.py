@@ -10,36 +10,16 @@ A *scenario* is a declared colour, or a failure that ``tolerate`` covers. Take t
       sales: {publishers: [shop], subscribers: [cloud]}
     colours: {red: [hub-a], blue: [shop]}
 
-`Survival.in_colour` takes three steps in each colour:
+`Survival.in_colour` takes two steps in each colour, and returns a `ColourResult`:
 
 1. A `ViolationSearch` follows the messages over what is left. In ``red``, the shop's link moves to ``hub-b``, whose
    filter drops ``sales``. The `Ledger` records that violation for the verdict.
-2. The violation becomes a finding at that filter. The filter is its *cause*, and a later scenario with the same cause
-   gets no second finding.
-3. A `RouteCensus` counts the exempt routes. ``blue`` stops the only publisher, so it leaves no route to check (MOM503).
+2. A `RouteCensus` counts the exempt routes. ``blue`` stops the only publisher, so it leaves no route to check.
 
-A tolerated failure differs in two ways. It may disconnect only the routes with an unprotected end, whereas a colour
-exempts any. And `LostRoutes` reports its losses at ``tolerate``, because the user did not name that failure.
+A colour exempts any route that it disconnects. A tolerated failure may disconnect only the routes with an unprotected
+end.
 
 Methods raise `TooLarge` if a limit ends a search, and `ReplayError` if the engines disagree.
-
-Checks the subscriptions of a topology without publications in a colour.
-
-Any broker may then publish any topic, so a subscription needs a message from some other broker.
-
-Finds the violated requirements of one scenario, and does less work in a large topology.
-
-A small topology needs one step: remove what has failed, and check each requirement (see `deliveries.delivery`). If a
-link picks its address at run time, that step repeats for each *way* to pick.
-
-Take instead 5,000 shops that each send ``sales/{n}`` through a hub to the cloud. Three reductions apply:
-
-1. The entries differ only in their names, so they have one *signature*, and the first stands for all.
-2. An entry with thousands of clients is checked for a *sample* of their twins (see `sampling`).
-3. A failure can break only the entries whose messages pass near it, so the others are skipped (see `pruning`).
-
-These only ever show that a requirement holds. One that fails is checked again in the whole topology, because its
-finding counts the routes.
 """
 
 from __future__ import annotations
@@ -48,14 +28,14 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
-from typing import TypeVar
+from typing import NamedTuple, TypeVar
 
 from momlint.base.errors import TooLarge
-from momlint.findings import Draft, Place
+from momlint.findings import Place
 from momlint.findings.verdict import Trusted
 from momlint.model.bridged.form import BridgedNetwork
 from momlint.model.bridged.requirements import Requirement, Subscriber
-from momlint.model.bridged.scenarios import Scenario, is_tolerated, named
+from momlint.model.bridged.scenarios import Scenario, is_tolerated
 from momlint.model.bridged.subscriptions import Need
 from momlint.model.topology.resolved_clients import ClientEnd
 from momlint.prove.bridged.confirm import OF_REQUIREMENTS
@@ -64,10 +44,11 @@ from momlint.prove.bridged.deliveries.subscriptions import ExternalSources, Unde
 from momlint.prove.bridged.deliveries.violations import DeliveryVerdict, Trip
 from momlint.prove.bridged.failures.exemptions import (
     Exempt,
+    NoRouteLeft,
     RequiredPublishers,
+    RouteCensus,
     RouteGroup,
     ScenarioExemptions,
-    explain_takeover,
     named_in_colour,
 )
 from momlint.prove.bridged.graph.arrivals import bit_set
@@ -75,11 +56,7 @@ from momlint.prove.bridged.loops.search import Outcomes
 from momlint.prove.bridged.reductions.regions import Pruner
 from momlint.prove.bridged.reductions.samples import Sampler
 from momlint.prove.conclusions import FaultyRoutes, Ledger
-from momlint.rules.bridged.deliveries import undelivered
-from momlint.rules.bridged.deliveries.clients import stopped_client
-from momlint.rules.bridged.deliveries.omitted_routes import in_scenario
-from momlint.rules.bridged.deliveries.requirements import forbidden_takeover, requirement_drafts
-from momlint.rules.bridged.failures.lost_routes import LostRoutes, RouteCensus
+from momlint.prove.exemptions import CutRoutes
 
 Key = TypeVar("Key")
 #: A topology whose `Outcomes.size` exceeds this is pruned for each scenario.
@@ -88,18 +65,37 @@ PRUNE_FROM = 10_000
 SAMPLE_FROM, SAMPLE_SHARE = 1_000, 0.5
 
 
+class MissedSubscriptions(NamedTuple):
+    """The subscriptions that get no message in a colour, in a topology without publications."""
+
+    #: The search of the topology that the colour leaves.
+    after: Outcomes
+    #: An example for each subscription that is not exempt.
+    messages: list[UndeliveredMessage]
+    exempt: Exempt
+
+
+class ColourResult(NamedTuple):
+    """What a colour does to the required routes."""
+
+    scenario: Scenario
+    #: The violations that normal operation lacks. It is None if the colour is known to have none.
+    verdict: DeliveryVerdict | None
+    missed: MissedSubscriptions | None
+    exempt: Exempt
+    #: If no route is left to check, the failed brokers whose clients nothing takes over.
+    stranded: list[str] | None
+    #: The routes between working ends that have no chain of links left.
+    cuts: list[CutRoutes]
+
+
 class Survival:
-    """Reports the deliveries that only a failure breaks, once for each cause."""
+    """Finds the deliveries that only a failure breaks, and records them in a ledger."""
 
     def __init__(
-        self,
-        outcomes: Outcomes,
-        pruner: Pruner,
-        verdict: DeliveryVerdict | None,
-        reported: Iterable[Draft],
-        ledger: Ledger | None = None,
+        self, outcomes: Outcomes, pruner: Pruner, verdict: DeliveryVerdict | None, *, ledger: Ledger | None = None
     ) -> None:
-        """Start from the `verdict` and the `reported` findings of normal operation. None checks no requirement."""
+        """Start from the `verdict` of normal operation. None checks no requirement."""
         self.requirements: list[Requirement] = []
         if verdict is not None:
             self.requirements += (
@@ -109,15 +105,12 @@ class Survival:
         self.normal = verdict or DeliveryVerdict(outcomes.net)
         #: Records every violation and exempt route, also those without a finding.
         self.ledger = ledger or Ledger()
-        #: The causes of the findings that are already reported.
-        self.causes = frozenset(_cause(draft) for draft in reported if not draft.warned)
         #: Whether the last colour left no links between two brokers that serve a route. ``tolerate`` forbids that.
         self.has_disconnected = False
         self._outcomes = outcomes
         self._net = outcomes.net
         self._search = ViolationSearch(outcomes, pruner, self.requirements, self.normal)
         self._census = RouteCensus(outcomes, self.requirements)
-        self._lost_routes = LostRoutes(self.requirements, self.normal)
         self._open_subscriptions = OpenSubscriptions(outcomes)
 
     @property
@@ -128,6 +121,11 @@ class Survival:
     @undecided.setter
     def undecided(self, keys: list[str]) -> None:
         self._search.undecided = keys
+
+    @property
+    def net(self) -> BridgedNetwork:
+        """Return the topology in normal operation."""
+        return self._net
 
     @property
     def prunes(self) -> bool:
@@ -143,29 +141,30 @@ class Survival:
         """Record and return the verdict of normal operation. The empty verdict `into` keeps a partial result."""
         verdict = self._search.normally(into)
         self._record(verdict, "MOM803")
-        self._record_details(verdict, "", with_losses=True)
+        self.record_for_baseline(verdict, "", with_losses=True)
         return verdict
 
     # Colours
 
-    def in_colour(self, scenario: Scenario, at_risk: Sequence[Requirement] | None = None) -> list[Draft]:
-        """Return the findings of a colour. If the solver has cleared some requirements, `at_risk` has the others."""
+    def in_colour(self, scenario: Scenario, at_risk: Sequence[Requirement] | None = None) -> ColourResult | None:
+        """Check a colour, or return None if no route is required.
+
+        If the solver has cleared some requirements, `at_risk` has the others.
+        """
         if not self._has_routes:
-            return []
+            return None
         connected = RequiredPublishers(scenario, self.requirements)
         exempt = connected.exemptions.count(self.all_routes)
         verdict = self._violations(scenario, self.requirements if at_risk is None else at_risk, connected)
         assert scenario.colour is not None
-        name = scenario.colour.name
-        self._record_details(verdict, name, with_losses=True)
-        drafts = (in_scenario(draft, name) for draft in requirement_drafts(verdict))
-        return self._colour_findings(scenario, drafts, connected.exemptions, exempt)
+        self.record_for_baseline(verdict, scenario.colour.name, with_losses=True)
+        return self._colour_result(scenario, verdict, connected.exemptions, exempt)
 
-    def in_harmless_colour(self, scenario: Scenario, exemptions: ScenarioExemptions, exempt: Exempt) -> list[Draft]:
+    def in_harmless_colour(
+        self, scenario: Scenario, exemptions: ScenarioExemptions, exempt: Exempt
+    ) -> ColourResult | None:
         """Like `in_colour`, for a colour that is known to violate no requirement."""
-        if not self._has_routes:
-            return []
-        return self._colour_findings(scenario, [], exemptions, exempt)
+        return self._colour_result(scenario, None, exemptions, exempt) if self._has_routes else None
 
     def record_colour(self, scenario: Scenario) -> None:
         """Like `in_colour`, but only fill the ledger, and only for the entries of ``topics``."""
@@ -187,30 +186,31 @@ class Survival:
     def _has_routes(self) -> bool:
         return bool(self.requirements or self._census.subscription_routes)
 
-    def _colour_findings(
-        self, scenario: Scenario, violations: Iterable[Draft], exemptions: ScenarioExemptions, exempt: Exempt
-    ) -> list[Draft]:
-        """Return the findings for the violations and the exempt routes of a colour."""
-        drafts = [*violations, *self._forbidden_takeovers(scenario)]
-        drafts += self._missed_subscriptions(scenario, exemptions, exempt)
-        drafts = self._with_new_causes([explain_takeover(draft, scenario, exempt) for draft in drafts], scenario)
+    def _colour_result(
+        self, scenario: Scenario, verdict: DeliveryVerdict | None, exemptions: ScenarioExemptions, exempt: Exempt
+    ) -> ColourResult:
+        missed = self._missed_subscriptions(scenario, exemptions)
+        if missed is not None:
+            exempt = exempt.joined(missed.exempt)
         self._record_exempt(scenario, exempt)
-        return [*drafts, *self._census.colour_findings(scenario, exemptions, exempt)]
+        stranded = self._census.stranded_in(scenario, exemptions, exempt)
+        return ColourResult(scenario, verdict, missed, exempt, stranded, self._census.cut_in(scenario, exempt))
 
-    def _missed_subscriptions(self, scenario: Scenario, exemptions: ScenarioExemptions, exempt: Exempt) -> list[Draft]:
-        """Report the subscriptions that get nothing. If no publisher is declared, they are no requirements."""
+    def _missed_subscriptions(self, scenario: Scenario, exemptions: ScenarioExemptions) -> MissedSubscriptions | None:
+        """Find the subscriptions that get nothing. If no publisher is declared, they are no requirements."""
         if not (self._census.subscription_routes and self._net.publishes_anything):
-            return []
+            return None
         after = self._outcomes.of(scenario.working)
         after.find_faults()
-        missed = [*self._open_subscriptions.missed(scenario, after, exemptions, exempt)]
-        self.ledger.violate("MOM803", {message.need.entry for message in missed if message.need.entry is not None})
-        return [*undelivered.report(after, missed)]
+        missed = self._open_subscriptions.missed(scenario, after, exemptions)
+        entries = {message.need.entry for message in missed.messages if message.need.entry is not None}
+        self.ledger.violate("MOM803", entries)
+        return missed
 
     # Tolerated failures
 
-    def count_tolerated(self, *, with_subscriptions: bool) -> list[Draft]:
-        """Record the routes that the tolerated failures exempt. Return MOM503 if none is left."""
+    def count_tolerated(self, *, with_subscriptions: bool) -> NoRouteLeft | None:
+        """Record the routes that the tolerated failures exempt. Return why none is left, if so."""
         routes = self.all_routes if with_subscriptions else self._census.entry_routes
         return self._census.count_tolerated(routes, self.ledger)
 
@@ -218,26 +218,18 @@ class Survival:
         """Return the violations of some requirements after a tolerated failure, and record them."""
         return self._violations(scenario, requirements, RequiredPublishers.of(scenario, self.requirements))
 
-    def tolerating(self, scenario: Scenario, verdict: DeliveryVerdict) -> list[Draft]:
-        """Return the findings of a tolerated failure, given the `verdict` that `after_tolerated` has returned."""
-        # The budgets and ``never`` get the same findings as in a colour.
-        self._record_details(verdict, "", with_losses=False)
-        drafts = [*requirement_drafts(replace(verdict, lost=[], stopped={}))]
-        drafts += (replace(stopped_client(client), code="MOM502") for client in verdict.stopped.values())
-        drafts += self._forbidden_takeovers(scenario)
-        return [*self._with_new_causes(drafts, scenario), *self._lost_routes.findings(scenario, verdict)]
+    def record_loss(self, keys: Iterable[str]) -> None:
+        """Record the entries that a tolerated failure interrupts, if a shortcut has replaced `after_tolerated`."""
+        self.ledger.violate("MOM502", keys)
 
     # Publishers that `takeover` moves to a forbidden broker. They cross no link, so the search does not see them.
 
     def moves_to_forbidden(self, scenario: Scenario) -> bool:
         """Return whether ``takeover`` moves a publisher to a forbidden broker."""
-        return any(self._forbidden_moves(scenario))
+        return any(self.forbidden_moves(scenario))
 
-    def _forbidden_takeovers(self, scenario: Scenario) -> Iterator[Draft]:
-        """Yield MOM819 for each publisher that ``takeover`` moves to a forbidden broker."""
-        return (forbidden_takeover(self._net, *move) for move in self._forbidden_moves(scenario))
-
-    def _forbidden_moves(self, scenario: Scenario) -> Iterator[tuple[Requirement, int, int]]:
+    def forbidden_moves(self, scenario: Scenario) -> Iterator[tuple[Requirement, int, int]]:
+        """Yield each such requirement, with the failed broker and its forbidden failover target."""
         for failed, target in scenario.moved.publishers.items():
             for requirement in self._forbidding_from.get(failed, ()):
                 if target is not None and target in requirement.never:
@@ -266,7 +258,7 @@ class Survival:
         """Return the violations of a scenario that normal operation lacks, and record them in the ledger."""
         verdict = self._search.in_scenario(scenario, requirements, connected, unsampled)
         self._record(verdict, "MOM502" if scenario.colour is None else "MOM803")
-        self.ledger.violate("MOM819", (requirement.topic.name for requirement, _, _ in self._forbidden_moves(scenario)))
+        self.ledger.violate("MOM819", (requirement.topic.name for requirement, _, _ in self.forbidden_moves(scenario)))
         return verdict
 
     def _record(self, verdict: DeliveryVerdict, undelivered_code: str) -> None:
@@ -280,7 +272,7 @@ class Survival:
             else:
                 self.ledger.violate("MOM819", [key])
 
-    def _record_details(self, verdict: DeliveryVerdict, scenario: str, *, with_losses: bool) -> None:
+    def record_for_baseline(self, verdict: DeliveryVerdict, scenario: str, *, with_losses: bool) -> None:
         """Record the violations for a baseline. Some get no finding, because their cause has one already."""
         by_code = {
             "MOM803": verdict.details_of("MOM803", verdict.undelivered) if with_losses else [],
@@ -298,42 +290,26 @@ class Survival:
             self.ledger.exempt.update(exempt.routes)
             self.ledger.name_exempt(named_in_colour(scenario, exempt))
 
-    # Causes
-
-    def _with_new_causes(self, drafts: Iterable[Draft], scenario: Scenario) -> list[Draft]:
-        """Keep the findings whose cause is new, and name the scenario in them."""
-        new = [draft for draft in drafts if _cause(draft) not in self.causes]
-        self.causes |= {*map(_cause, new)}
-        return [named(draft, scenario) for draft in new]
-
-    def still_new(self, drafts: Iterable[Draft], causes: frozenset[tuple[object, ...]]) -> list[Draft]:
-        """Record the `causes` of a worker's findings, and drop the findings whose cause has been reported since."""
-        repeated = causes & self.causes
-        self.causes |= causes
-        return [draft for draft in drafts if _cause(draft) not in repeated]
-
     @property
     def shared(self) -> set[str]:
         """Return the names of the cached results that needed queries, and that all scenarios share."""
         return {"missed_normally", "_recomputed"} & {*vars(self._open_subscriptions), *vars(self._outcomes)}
 
 
-def _cause(draft: Draft) -> tuple[object, ...]:
-    """Identify the cause of a finding. A pattern gives many subscribers one location."""
-    return draft.code, draft.place, draft.data.get("filter"), draft.data.get("client")
-
-
 class OpenSubscriptions:
-    """Compares each colour with the `outcomes` of normal operation. The methods raise `TooLarge` or `ReplayError`."""
+    """Compares each colour with the `outcomes` of normal operation. The methods raise `TooLarge` or `ReplayError`.
+
+    In a topology without publications, any broker may publish any topic. A subscription then needs a message from
+    some other broker.
+    """
 
     def __init__(self, outcomes: Outcomes) -> None:
         self._outcomes = outcomes
         self._external = ExternalSources(outcomes)
 
-    def missed(
-        self, scenario: Scenario, after: Outcomes, exemptions: ScenarioExemptions, exempt: Exempt
-    ) -> Iterator[UndeliveredMessage]:
-        """Yield a message for each subscription that a colour leaves without any. Add the exempt ones to `exempt`."""
+    def missed(self, scenario: Scenario, after: Outcomes, exemptions: ScenarioExemptions) -> MissedSubscriptions:
+        """Return the subscriptions that a colour leaves without any message."""
+        messages, exempt = [], Exempt()
         numbers = {need: number for number, need in enumerate(scenario.net.wanted)}
         for message in missing(after):
             need = message.need
@@ -349,7 +325,8 @@ class OpenSubscriptions:
                 exempt.listed.append((numbers[need], cut_off, subscriber))
                 exempt.cut.append((numbers[need], cut_off & ~bit_set(scenario.down), subscriber))
             elif (need.place, need.broker) not in self.missed_normally:
-                yield message
+                messages.append(message)
+        return MissedSubscriptions(after, messages, exempt)
 
     @cached_property
     def missed_normally(self) -> set[tuple[Place, int]]:
@@ -367,6 +344,18 @@ class ViolationSearch:
     """Checks some `requirements`. `normal` has their violations in normal operation, which a scenario does not repeat.
 
     Methods raise `TooLarge` or `ReplayError`. `undecided` collects the keys of the requirements that were too large.
+
+    A small topology needs one step: remove what has failed, and check each requirement (see `Judge`). If a link picks
+    its address at run time, that step repeats for each *way* to pick.
+
+    Take instead 5,000 shops that each send ``sales/{n}`` through a hub to the cloud. Three reductions apply:
+
+    1. The entries differ only in their names, so they have one *signature*, and the first stands for all.
+    2. An entry with thousands of clients is checked for a *sample* of their twins (see `Sampler`).
+    3. A failure can break only the entries whose messages pass near it, so the others are skipped (see `Pruner`).
+
+    These only ever show that a requirement holds. One that fails is checked again in the whole topology, because its
+    finding counts the routes.
     """
 
     def __init__(

@@ -1,8 +1,4 @@
-"""Asks the solver once which checks a failure can affect, such as those of all colours, before they run.
-
-This only saves work. If the query is impossible or reaches a limit, each check runs in full.
-
-Selects the tolerated failures that the graph engine must search. These are the suspects.
+"""Selects the tolerated failures that the graph engine must search. These are the suspects.
 
 A solver first screens the requirements (see `screening`), and then decides all failures in one query about those at
 risk. It names the first failure that may give a new result, the graph engine replays that failure, and the query is
@@ -10,22 +6,8 @@ narrowed to what is still unknown. If there is no query, every failure is a susp
 
 If the failures are few, the graph engine searches them all, and `Suspects.are_ruled_out` asks for a second opinion.
 
-Lists the tolerated failures of a fleet whose leaves pick their hubs or are unprotected, in place of a solver.
-
-Each pick is a free variable of the solver's query, and so is each link of a chain to an unprotected broker. A fleet
-therefore makes that query hard. Its failures that matter are few, however. A failed leaf only exempts its own routes,
-and so does the failed connection of an unprotected leaf.
-
-Searches one of several tolerated failures that differ only in the names of their brokers.
-
-An *edge* is a broker that forwards nothing for others, such as a shop. Two edges are *twins* if they have the same
-links and clients, so that exchanging their names leaves the topology as it is.
-
-With 1,000 twin shops, the loss of the first uplink of ``shop-1`` has the same effect as that of ``shop-2``, with the
-names exchanged. Both failures have one *shape*: the first link of an edge of that kind. The caller searches the first
-failure, and records its shape. It then skips the other 999, or gets their findings by exchanging the names.
-
-No client or link moves to another broker when an edge or its link fails. So such a failure adds no loop or duplicate.
+Two shortcuts suit fleets. `listed_failures` replaces a query that is hard for the solver, and `TwinFailures` skips the
+failures that differ only in the names of their brokers.
 """
 
 from __future__ import annotations
@@ -51,7 +33,7 @@ from momlint.model.bridged.scenarios import (
     tolerated,
 )
 from momlint.model.topology.resolved import Tolerate
-from momlint.prove.bridged.failures.goals import Goals, ViolationGoal, Violations
+from momlint.prove.bridged.failures.goals import Goals, ViolationGoal, Violations, violations_of
 from momlint.prove.bridged.failures.graphs import Graphs
 from momlint.prove.bridged.failures.screening import (
     Risks,
@@ -62,8 +44,10 @@ from momlint.prove.bridged.failures.screening import (
     moves_anything,
     refine_faults,
 )
+from momlint.prove.bridged.failures.survival import Survival
 from momlint.prove.bridged.graph.known_faults import Faults
 from momlint.prove.bridged.loops.search import Outcomes
+from momlint.prove.bridged.reductions.regions import Pruner
 from momlint.prove.conclusions import ALL_ENTRIES, AllEntries, size_of
 from momlint.solvers.bridged.failures import ALWAYS, NEVER, FailureModel
 from momlint.solvers.bridged.tolerance import FailureSearch, ToleranceQuery, merged
@@ -89,37 +73,6 @@ LIST_FROM = 16
 TWINS_FROM = 10_000
 #: A solver needs more than linear time for more failures than this. They are listed if few are left without twins.
 _MANY_FAILURES, _FEW_SHAPES = 5_000, 48
-
-
-def screen_ahead(
-    outcomes: Outcomes, criteria: SuspectCriteria, spread: ScreeningSpread | None, *, by_group: bool = False
-) -> Risks | None:
-    """Return the subjects at risk, or None if the solver does not suit the topology or exceeds the time limit.
-
-    `outcomes` must be a copy with time limits of its own, so that a timeout here makes no requirement overdue.
-    """
-    net = outcomes.net
-    if outcomes.engine != "auto" or not FailureModel.covers(net):
-        return None
-    if are_few(outcomes) or is_hard_for_solver(outcomes) or outcomes.fails_with_loop or outcomes.limits.overdue:
-        return None
-
-    def screen() -> Risks:
-        model = FailureModel(net, partial(criteria.is_spared, outcomes))
-        return Screening(outcomes, criteria, model, by_group=by_group).risks(spread)
-
-    risks = outcomes.limits.attempt(screen)
-    return None if risks is TIMED_OUT or outcomes.limits.overdue else risks
-
-
-def are_few(outcomes: Outcomes) -> bool:
-    """Return whether the graph engine searches all tolerated failures before the solver does."""
-    if outcomes.engine != "auto":
-        return False
-    failures = tolerance_of(outcomes.net).failures
-    if failures <= FEW_FAILURES:
-        return True
-    return outcomes.fails_with_loop and failures * size_of(outcomes.net.topology) <= _MAX_LOOPING_SIZE
 
 
 class Suspects:
@@ -320,13 +273,51 @@ class Suspects:
         return query
 
 
+def screen_ahead(
+    outcomes: Outcomes, criteria: SuspectCriteria, spread: ScreeningSpread | None, *, by_group: bool = False
+) -> Risks | None:
+    """Return the subjects at risk, or None if the solver does not suit the topology or exceeds the time limit.
+
+    `outcomes` must be a copy with time limits of its own, so that a timeout here makes no requirement overdue.
+
+    This only saves work. If the query is impossible or reaches a limit, each check runs in full.
+    """
+    net = outcomes.net
+    if outcomes.engine != "auto" or not FailureModel.covers(net):
+        return None
+    if are_few(outcomes) or is_hard_for_solver(outcomes) or outcomes.fails_with_loop or outcomes.limits.overdue:
+        return None
+
+    def screen() -> Risks:
+        model = FailureModel(net, partial(criteria.is_spared, outcomes))
+        return Screening(outcomes, criteria, model, by_group=by_group).risks(spread)
+
+    risks = outcomes.limits.attempt(screen)
+    return None if risks is TIMED_OUT or outcomes.limits.overdue else risks
+
+
+def are_few(outcomes: Outcomes) -> bool:
+    """Return whether the graph engine searches all tolerated failures before the solver does."""
+    if outcomes.engine != "auto":
+        return False
+    failures = tolerance_of(outcomes.net).failures
+    if failures <= FEW_FAILURES:
+        return True
+    return outcomes.fails_with_loop and failures * size_of(outcomes.net.topology) <= _MAX_LOOPING_SIZE
+
+
 def is_hard_for_solver(outcomes: Outcomes) -> bool:
     """Return whether a topology has so many picks or unprotected brokers that a query about its failures is slow."""
     return max(len(outcomes.ways.choices), len(outcomes.net.topology.unprotected)) > LIST_FROM
 
 
 def listed_failures(outcomes: Outcomes, criteria: SuspectCriteria) -> Iterator[Scenario] | None:
-    """Return the failures that can meet some criteria, or None if a solver should select among them."""
+    """Return the failures that can meet some criteria, or None if a solver should select among them.
+
+    Each pick is a free variable of the solver's query, and so is each link of a chain to an unprotected broker. A fleet
+    therefore makes that query hard. Its failures that matter are few, however. A failed leaf only exempts its own
+    routes, and so does the failed connection of an unprotected leaf.
+    """
     net, topology = outcomes.net, outcomes.net.topology
     if outcomes.engine == "smt" or not is_hard_for_solver(outcomes):
         return None
@@ -356,7 +347,18 @@ def listed_failures(outcomes: Outcomes, criteria: SuspectCriteria) -> Iterator[S
 
 
 class TwinFailures:
-    """The failures of one search whose effect on some `requirements` is known."""
+    """The failures of one search whose effect on some `requirements` is known.
+
+    An *edge* is a broker that forwards nothing for others, such as a shop. Two edges are *twins* if they have the same
+    links and clients, so that exchanging their names leaves the topology as it is.
+
+    With 1,000 twin shops, the loss of the first uplink of ``shop-1`` has the same effect as that of ``shop-2``, with
+    the names exchanged. Both failures have one *shape*: the first link of an edge of that kind. The caller searches the
+    first failure, and records its shape. It then skips the other 999, or gets their findings by exchanging the names.
+
+    No client or link moves to another broker when an edge or its link fails. So such a failure adds no loop or
+    duplicate.
+    """
 
     def __init__(self, outcomes: Outcomes, requirements: Sequence[Requirement]) -> None:
         self._outcomes, self._net, self._requirements = outcomes, outcomes.net, requirements
@@ -442,3 +444,53 @@ class TwinFailures:
             for position, arc in enumerate(self._leaves.arcs_of(edge)):
                 connections.setdefault(arc.wire, (edge, position))
         return connections
+
+
+def record_tolerated(
+    outcomes: Outcomes,
+    survival: Survival,
+    is_known: Callable[[Scenario], bool] | None = None,
+    spread: ScreeningSpread | None = None,
+) -> None:
+    """Record in the ledger which entries of ``topics`` the tolerated failures violate. This produces no findings.
+
+    A requirement is skipped once it loses a message. `is_known` selects the failures that an earlier search with
+    findings has recorded. After such a search, a large topology is searched again only if a solver is available.
+    """
+    ledger = survival.ledger
+    limit = 0 if is_known and survival.prunes else MAX_FAILURES
+
+    def surviving() -> list[Requirement]:
+        of_entries = (requirement for requirement in survival.requirements if requirement.entry is not None)
+        return [requirement for requirement in of_entries if not ledger.violates(requirement.topic.name, "MOM502")]
+
+    def is_settled(goal: ViolationGoal) -> bool:
+        return ledger.violates(goal.key, "MOM502") or ledger.violates(goal.key, goal.code)
+
+    if not surviving():
+        return
+    suspects = Suspects(outcomes, SuspectCriteria(surviving(), survival.normal, with_cuts=False), spread)
+    relevant = (scenario for scenario in suspects if not only_exempts_leaf(scenario, outcomes.pruner))
+    unknown = (scenario for scenario in relevant if is_known is None or not is_known(scenario))
+    for number, scenario in enumerate(unknown):
+        if number >= (MAX_FAILURES if suspects.is_deciding else limit):
+            keys = {requirement.topic.name for requirement in surviving()}
+            if suspects.open_keys is not ALL_ENTRIES:
+                keys &= suspects.open_keys
+            ledger.leave_undecided("the search ended before it had tried every tolerated failure", keys)
+            break
+        verdict = survival.after_tolerated(scenario, surviving())
+        suspects.confirm(scenario, violations_of(verdict), survival.undecided)
+        if not surviving():
+            break
+        suspects.settle(is_settled)
+    ledger.leave_undecided(phrase("search-too-large"), survival.undecided)
+
+
+def only_exempts_leaf(scenario: Scenario, pruner: Pruner) -> bool:
+    """Return whether a failed broker only exempts its own clients, so that a smaller scenario covers this one."""
+    brokers = (element.brokers for element in scenario.failed if element.kind == "broker")
+    return any(
+        all(broker in pruner.leaves and not scenario.moved.is_taken_over(broker) for broker in group)
+        for group in brokers
+    )

@@ -1,18 +1,8 @@
-"""Checks a specification in the failures that stop a cluster or a topic, although the cluster still has brokers.
+"""Checks CTL and LTL specifications on the path model of a bridged topology.
 
-Suppose that ``vault`` loses its controller quorum with the zone ``a``. It then takes no record and forwards none, so
-``EF loc = vault`` is false. `store_trials` lists such failures, as it does for delivery. A stopped topic holds back
-only its own messages, so the formula is checked once for each entry, limited to the topics of that entry.
-
-Checks a specification in the tolerated failures that have no colour.
-
-Such a failure is checked like a colour, with two exceptions. A publisher without a working broker sends nothing. And a
-message need not reach a broker that is down, or whose route ``unprotected`` excuses.
-
-The *footprint* of a source holds the brokers and connections on which the formula's value for its messages depends. If
-the formula holds after one failure, it holds after each larger one that adds nothing of that footprint.
-
-Checks CTL and LTL specifications on the path model of a bridged topology (MOM701).
+`decide_in_every_way` covers normal operation and the colours, and `confirm` repeats it with NuSMV. If a specification
+holds there, two further searches apply. `ToleratedSearch` covers the tolerated failures that have no colour.
+`StoppedStoreSearch` covers those that stop a cluster or a topic, although the cluster still has brokers.
 """
 
 from __future__ import annotations
@@ -26,14 +16,13 @@ from typing import NamedTuple, TypeAlias
 
 from momlint.base.errors import ReplayError, TooLarge
 from momlint.base.phrasing import phrase
-from momlint.findings import Draft, RelatedDraft, Witness
 from momlint.findings.verdict import Property, Trusted
 from momlint.model.bridged.form import Arc, net_of
 from momlint.model.bridged.leaves import Leaves
 from momlint.model.bridged.picks import picked_topology
 from momlint.model.bridged.requirements import Requirement, Subscriber
-from momlint.model.bridged.scenarios import MAX_FAILURES, FailureUnit, Scenario, named, tolerated
-from momlint.model.bridged.stores import ClusterStore, RequiredStores
+from momlint.model.bridged.scenarios import MAX_FAILURES, FailureUnit, Scenario, tolerated
+from momlint.model.bridged.stores import RequiredStores
 from momlint.model.bridged.subscriptions import Need
 from momlint.model.bridged.topic_class import Rewritten
 from momlint.model.formulas.reading import title
@@ -49,7 +38,7 @@ from momlint.model.formulas.syntax import (
     atoms,
     operators,
 )
-from momlint.model.formulas.systems import SpecTrace, SpecTrue, SpecUndecided, SystemRun, shortened, without_lost_goals
+from momlint.model.formulas.systems import SpecTrue, SpecUndecided, SystemRun, without_lost_goals
 from momlint.model.topology.covering import common_filters, covers, is_filter, overlap
 from momlint.model.topology.resolved import Colour, Spec, Topic
 from momlint.prove.bridged.choices.addresses import Ways
@@ -59,6 +48,7 @@ from momlint.prove.bridged.graph.copies import Copy
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.prove.bridged.specifications.paths import CopyStates, PathModel, SpecCase, SpecMessage, resolved
 from momlint.prove.bridged.specifications.twins import twins_in_failures
+from momlint.prove.bridged.stores.availability import StoppedStore, StoreAvailability, situations_of
 from momlint.prove.bridged.stores.detours import (
     Stopper,
     StoppersAnywhere,
@@ -67,12 +57,9 @@ from momlint.prove.bridged.stores.detours import (
     stalled_by,
     trials_of,
 )
-from momlint.prove.bridged.stores.routes import StoreAvailability, situations_of
-from momlint.prove.conclusions import Ledger
 from momlint.prove.exemptions import RouteEnd, judge_cut
-from momlint.prove.stores.outages import MemberFailure
-from momlint.prove.temporal import TooManyStates, formula_when_tolerated, how_to_limit, refute_ctl, refute_ltl
-from momlint.rules.bridged.stores.clusters import DesignFindings, StoppedStore, StoreFindings, described_store
+from momlint.prove.stores.outages import MemberFailure, Outage
+from momlint.prove.temporal import TooManyStates, formula_when_tolerated, refute_ctl, refute_ltl
 from momlint.solvers.bridged.flow import unroll
 from momlint.solvers.sessions import GaveUp
 
@@ -85,6 +72,120 @@ _Units: TypeAlias = Set[str | int]
 _EVENTUALLY, _ALWAYS = frozenset({"EF", "EU", "F", "U"}), frozenset({"AG", "G"})
 
 
+def decide_in_every_way(
+    first: PathModel, ways: Ways, spec: Spec, formula: Formula, cross_check: CrossCheck
+) -> tuple[PathModel, SpecTrue | SpecUndecided | SpecViolation]:
+    """Like `decide`, for every combination of picked addresses. Also return the model that the result is about."""
+    result = decide(first, spec, formula, cross_check)
+    if isinstance(result, SpecViolation) or not ways.choices:
+        return first, result
+    for model in picked_models(first, ways):
+        picked = decide(model, spec, formula, cross_check)
+        if isinstance(picked, SpecViolation):
+            return model, picked
+        if isinstance(picked, SpecUndecided):
+            result = picked
+    return first, result
+
+
+def picked_models(first: PathModel, ways: Ways) -> Iterator[PathModel]:
+    """Yield the model of each other combination of picked addresses. Raises `TooLarge`."""
+    for way in ways.every():
+        yield PathModel(net_of(picked_topology(first.net, way)))
+
+
+def decide(
+    model: PathModel, spec: Spec, formula: Formula, cross_check: CrossCheck
+) -> SpecTrue | SpecUndecided | SpecViolation:
+    """Return the first violation of a specification, by colour and source. Raises `TooLarge` and `ReplayError`.
+
+    It must hold for every choice at run time.
+    A message that cannot be decided leaves the specification undecided, unless another message violates it.
+    """
+    result: SpecTrue | SpecUndecided = SpecTrue()
+    for case in model.cases(formula, declared=model.applies_to_publications(formula), with_stand_ins=True):
+        outcome = decide_messages(model, spec, case, model.messages(case), cross_check)
+        if case.shortcut is not None and isinstance(outcome, SpecViolation):
+            # The example topic and the path of the finding must not depend on the stand-ins.
+            complete = decide_messages(model, spec, case, model.messages(case._replace(shortcut=None)), cross_check)
+            if isinstance(complete, SpecTrue):
+                source = model.net.names[case.source]
+                raise ReplayError(phrase("spec-not-replayed", topic=outcome.message.topic, source=source))
+            return complete if isinstance(complete, SpecViolation) else outcome
+        if isinstance(outcome, SpecViolation):
+            return outcome
+        if isinstance(outcome, SpecUndecided):
+            result = outcome
+    if model.is_reduced:
+        cross_check.relies_on(Trusted.REDUCED_NETWORK, [Property.SPECIFICATIONS])
+    return result
+
+
+def decide_messages(
+    model: PathModel, spec: Spec, case: SpecCase, messages: Iterable[SpecMessage], cross_check: CrossCheck
+) -> SpecTrue | SpecUndecided | SpecViolation:
+    """Like `decide`, for the messages of one case."""
+    is_ltl, owners = spec.logic == "ltl", model.owners_in(case.colour)
+    refute = refute_ltl if is_ltl else refute_ctl
+    result: SpecTrue | SpecUndecided = SpecTrue()
+    try:
+        ways = (resolved(plain, case.formula, owners, is_ltl=is_ltl) for plain in messages)
+        for message in chain.from_iterable(ways):
+            if message is None:
+                cross_check.skip(phrase("whether-holds", title=title(spec)))
+                continue
+            copies = CopyStates(message, owners)
+            if copies.grows and operators(case.formula):
+                source = model.net.names[case.source]
+                result = SpecUndecided(phrase("spec-topic-grows", topic=message.topic, source=source))
+                continue
+            run = refute(copies, case.formula)
+            cross_check.specification(message.net, message.topic_class, case.formula, is_ltl=is_ltl, holds=run is None)
+            if run is not None:
+                _replay(message, copies)
+                return SpecViolation(message, case.formula, copies, run, case.home)
+    except (TooLarge, TooManyStates):
+        return SpecUndecided(phrase("search-too-large"))
+    return result
+
+
+def _replay(message: SpecMessage, copies: CopyStates) -> None:
+    """Follow a message with the forwarding rules of the SMT engine. Raise `ReplayError` if it goes elsewhere."""
+    try:
+        _, spots, _ = unroll(message.net, message.topic_class, [(message.source, Rewritten())])
+    except GaveUp:
+        return  # Those rules do not cover the message, so the cross-check has counted it as not confirmed.
+    if set(spots) != {copy.spot for copy in copies.states[1:]}:
+        raise ReplayError(phrase("spec-not-replayed", topic=message.topic, source=message.net.names[message.source]))
+
+
+def confirm(
+    model: PathModel, number: int, program: str | None, seconds: float, *, holds: bool
+) -> SpecTrue | SpecUndecided:
+    """Repeat one of `PathModel.formulas` with NuSMV. Raises `TooLarge`, or `ReplayError` if the results differ."""
+    from momlint.prove.bridged.specifications.export import Export, render_smv
+    from momlint.solvers import nusmv
+
+    text = render_smv(Export(model, built_in=False), [number])
+    try:
+        (answer,) = nusmv.run(nusmv.find_nusmv(program), text, traces=False, timeout=seconds)
+    except GaveUp as reason:
+        return SpecUndecided(str(reason))
+    if answer.holds != holds:
+        raise ReplayError(phrase("nusmv-differs", verdict="true" if answer.holds else "false"))
+    return SpecTrue()
+
+
+class SpecViolation(NamedTuple):
+    """A message for which a specification is false. `formula` is what the specification says about that message."""
+
+    message: SpecMessage
+    formula: Formula
+    copies: CopyStates
+    run: SystemRun
+    home: int
+
+
 class _Messages(NamedTuple):
     """The messages of some `homes` that meet a `condition` on their topic. None stands for all brokers."""
 
@@ -93,7 +194,12 @@ class _Messages(NamedTuple):
 
 
 class StoppedStoreSearch:
-    """The search for one specification, which holds while all stores work. Methods raise `TooLarge`."""
+    """The search for one specification, which holds while all stores work. Methods raise `TooLarge`.
+
+    Suppose that ``vault`` loses its controller quorum with the zone ``a``. It then takes no record and forwards none,
+    so ``EF loc = vault`` is false. `trials_of` lists such failures, as it does for delivery. A stopped topic holds back
+    only its own messages, so the formula is checked once for each entry, limited to the topics of that entry.
+    """
 
     def __init__(self, outcomes: Outcomes, model: PathModel, spec: Spec) -> None:
         self._outcomes = outcomes
@@ -109,8 +215,8 @@ class StoppedStoreSearch:
         #: Whether the formula was decided in some such failure, which no solver repeats.
         self.has_searched = False
 
-    def first_violation(self) -> Draft | None:
-        """Return the finding for the first failure in which the specification is false, or None."""
+    def first_violation(self) -> StoppedViolation | None:
+        """Return the violation in the first failure in which the specification is false, or None."""
         net, outcomes = self._net, self._outcomes
         may_move_links = net.has_once or any(cluster.quorum for cluster in net.topology.clusters)
         if is_monotone(self._formula, rising=False) and not may_move_links:
@@ -121,9 +227,9 @@ class StoppedStoreSearch:
             if number >= MAX_FAILURES:
                 raise TooLarge
             certain = [stopper for stopper in trial.stopped if not stopper.unknown]
-            draft = self._in_trial(trial, certain)
-            if draft is not None:
-                return draft
+            violation = self._in_trial(trial, certain)
+            if violation is not None:
+                return violation
             if len(certain) < len(trial.stopped):
                 self._in_trial(trial, trial.stopped)
         return None
@@ -169,15 +275,15 @@ class StoppedStoreSearch:
                 by_origins[tuple(required.stream_routes.of(entries, publisher, publisher).written)].append(publisher)
             yield from ((replace(topic, publishers=tuple(brokers)), None) for brokers in by_origins.values())
 
-    def _in_trial(self, trial: StoreTrial, stopped: Sequence[Stopper]) -> Draft | None:
-        """Return the finding for a violation in a trial, whichever addresses the links have picked."""
+    def _in_trial(self, trial: StoreTrial, stopped: Sequence[Stopper]) -> StoppedViolation | None:
+        """Return a violation in a trial, whichever addresses the links have picked."""
         for way in chain([trial.scenario.way], self._outcomes.ways.every()):
-            draft = self._in_failure(replace(failure_of(trial), way=way), stopped)
-            if draft is not None:
-                return draft
+            violation = self._in_failure(replace(failure_of(trial), way=way), stopped)
+            if violation is not None:
+                return violation
         return None
 
-    def _in_failure(self, failure: Scenario, stopped: Sequence[Stopper]) -> Draft | None:
+    def _in_failure(self, failure: Scenario, stopped: Sequence[Stopper]) -> StoppedViolation | None:
         for key in dict.fromkeys(stopper.key for stopper in stopped):
             own = [stopper for stopper in stopped if stopper.key in (None, key)]
             for formula, colour in self._formulas_in(failure):
@@ -185,7 +291,7 @@ class StoppedStoreSearch:
                 if violation is not None and any(stopper.unknown for stopper in own):
                     raise TooLarge  # It depends on replicas that the files do not show.
                 if violation is not None:
-                    return self._finding(violation, replace(failure, colour=colour), own)
+                    return self._blamed(violation, replace(failure, colour=colour), own)
         return None
 
     def _formulas_in(self, failure: Scenario) -> Iterator[tuple[Formula, Colour | None]]:
@@ -229,39 +335,13 @@ class StoppedStoreSearch:
                 return result
         return None
 
-    def _finding(self, violation: SpecViolation, failure: Scenario, stopped: Sequence[Stopper]) -> Draft:
-        draft = finding(self._model.in_scenario(failure), self._spec, violation)
+    def _blamed(self, violation: SpecViolation, failure: Scenario, stopped: Sequence[Stopper]) -> StoppedViolation:
+        """Blame the first store that stops a link from a broker which the message reaches."""
         reached = {copy.broker for copy in violation.copies.states}
         next_links = {failure.net.arcs[arc].link for broker in reached for arc in failure.net.outs[broker]}
         held = next((stopper for stopper in stopped if not next_links.isdisjoint(stopper.links)), stopped[0]).held
-        cluster = self._net.topology.clusters[held.cluster]
-        store = described_store(held.store, cluster)
-        remedy = self._remedy(held, failure)
-        return replace(
-            draft,
-            label=f"false while {store} accepts no write",
-            help=f"{remedy.help}; or correct the specification",
-            related=(*draft.related, RelatedDraft(remedy.place, f"this decides whether {store} stays writable")),
-        )
-
-    def _remedy(self, held: ClusterStore, failure: Scenario) -> Draft:
-        """Return the finding that a route would get if it needed a stopped store."""
-        is_designed = self._net.topology.clusters[held.cluster].is_designed
-        findings = (DesignFindings if is_designed else StoreFindings)(self._net, Ledger())
-        findings.require(held, self._stoppers.outages)
         stop = StoppedStore(held, MemberFailure(failure.members), self._stoppers.exposure(held))
-        findings.add(stop, [Topic("", self._spec.place, (), ())])
-        return findings.drafts()[0]
-
-
-class SpecViolation(NamedTuple):
-    """A message for which a specification is false. `formula` is what the specification says about that message."""
-
-    message: SpecMessage
-    formula: Formula
-    copies: CopyStates
-    run: SystemRun
-    home: int
+        return StoppedViolation(self._model.in_scenario(failure), violation, stop, self._stoppers.outages)
 
 
 class ToleratedViolation(NamedTuple):
@@ -269,6 +349,16 @@ class ToleratedViolation(NamedTuple):
 
     model: PathModel
     violation: SpecViolation
+
+
+class StoppedViolation(NamedTuple):
+    """A violation while a store accepts no write. `model` has that failure as its only scenario."""
+
+    model: PathModel
+    violation: SpecViolation
+    stop: StoppedStore
+    #: The outages that the store must survive.
+    outages: Sequence[Outage]
 
 
 class _Holding(NamedTuple):
@@ -282,6 +372,12 @@ class ToleratedSearch:
     """The search for one `formula`, which has no condition on `colour`. It may be about the `declared` messages.
 
     Without `drops_goals`, the formula keeps its duty to reach the brokers that are down or excused.
+
+    A tolerated failure is checked like a colour, with two exceptions. A publisher without a working broker sends
+    nothing. And a message need not reach a broker that is down, or whose route ``unprotected`` excuses.
+
+    The *footprint* of a source holds the brokers and connections on which the formula's value for its messages depends.
+    If the formula holds after one failure, it holds after each larger one that adds nothing of that footprint.
     """
 
     def __init__(
@@ -484,166 +580,6 @@ class Excuses:
             if judge_cut(topology, publisher, receiver) == "exempt":
                 present.remove(broker)
         return present
-
-
-def decide_in_every_way(
-    first: PathModel, ways: Ways, spec: Spec, formula: Formula, cross_check: CrossCheck
-) -> tuple[PathModel, SpecTrue | SpecUndecided | SpecViolation]:
-    """Like `decide`, for every combination of picked addresses. Also return the model that the result is about."""
-    result = decide(first, spec, formula, cross_check)
-    if isinstance(result, SpecViolation) or not ways.choices:
-        return first, result
-    for model in picked_models(first, ways):
-        picked = decide(model, spec, formula, cross_check)
-        if isinstance(picked, SpecViolation):
-            return model, picked
-        if isinstance(picked, SpecUndecided):
-            result = picked
-    return first, result
-
-
-def picked_models(first: PathModel, ways: Ways) -> Iterator[PathModel]:
-    """Yield the model of each other combination of picked addresses. Raises `TooLarge`."""
-    for way in ways.every():
-        yield PathModel(net_of(picked_topology(first.net, way)))
-
-
-def decide(
-    model: PathModel, spec: Spec, formula: Formula, cross_check: CrossCheck
-) -> SpecTrue | SpecUndecided | SpecViolation:
-    """Return the first violation of a specification, by colour and source. Raises `TooLarge` and `ReplayError`.
-
-    It must hold for every choice at run time.
-    A message that cannot be decided leaves the specification undecided, unless another message violates it.
-    """
-    result: SpecTrue | SpecUndecided = SpecTrue()
-    for case in model.cases(formula, declared=model.applies_to_publications(formula), with_stand_ins=True):
-        outcome = decide_messages(model, spec, case, model.messages(case), cross_check)
-        if case.shortcut is not None and isinstance(outcome, SpecViolation):
-            # The example topic and the path of the finding must not depend on the stand-ins.
-            complete = decide_messages(model, spec, case, model.messages(case._replace(shortcut=None)), cross_check)
-            if isinstance(complete, SpecTrue):
-                source = model.net.names[case.source]
-                raise ReplayError(phrase("spec-not-replayed", topic=outcome.message.topic, source=source))
-            return complete if isinstance(complete, SpecViolation) else outcome
-        if isinstance(outcome, SpecViolation):
-            return outcome
-        if isinstance(outcome, SpecUndecided):
-            result = outcome
-    if model.is_reduced:
-        cross_check.relies_on(Trusted.REDUCED_NETWORK, [Property.SPECIFICATIONS])
-    return result
-
-
-def decide_messages(
-    model: PathModel, spec: Spec, case: SpecCase, messages: Iterable[SpecMessage], cross_check: CrossCheck
-) -> SpecTrue | SpecUndecided | SpecViolation:
-    """Like `decide`, for the messages of one case."""
-    is_ltl, owners = spec.logic == "ltl", model.owners_in(case.colour)
-    refute = refute_ltl if is_ltl else refute_ctl
-    result: SpecTrue | SpecUndecided = SpecTrue()
-    try:
-        ways = (resolved(plain, case.formula, owners, is_ltl=is_ltl) for plain in messages)
-        for message in chain.from_iterable(ways):
-            if message is None:
-                cross_check.skip(phrase("whether-holds", title=title(spec)))
-                continue
-            copies = CopyStates(message, owners)
-            if copies.grows and operators(case.formula):
-                source = model.net.names[case.source]
-                result = SpecUndecided(phrase("spec-topic-grows", topic=message.topic, source=source))
-                continue
-            run = refute(copies, case.formula)
-            cross_check.specification(message.net, message.topic_class, case.formula, is_ltl=is_ltl, holds=run is None)
-            if run is not None:
-                _replay(message, copies)
-                return SpecViolation(message, case.formula, copies, run, case.home)
-    except (TooLarge, TooManyStates):
-        return SpecUndecided(phrase("search-too-large"))
-    return result
-
-
-def _replay(message: SpecMessage, copies: CopyStates) -> None:
-    """Follow a message with the forwarding rules of the SMT engine. Raise `ReplayError` if it goes elsewhere."""
-    try:
-        _, spots, _ = unroll(message.net, message.topic_class, [(message.source, Rewritten())])
-    except GaveUp:
-        return  # Those rules do not cover the message, so the cross-check has counted it as not confirmed.
-    if set(spots) != {copy.spot for copy in copies.states[1:]}:
-        raise ReplayError(phrase("spec-not-replayed", topic=message.topic, source=message.net.names[message.source]))
-
-
-def confirm(
-    model: PathModel, number: int, program: str | None, seconds: float, *, holds: bool
-) -> SpecTrue | SpecUndecided:
-    """Repeat one of `PathModel.formulas` with NuSMV. Raises `TooLarge`, or `ReplayError` if the results differ."""
-    from momlint.prove.bridged.specifications.export import Export, render_smv
-    from momlint.solvers import nusmv
-
-    text = render_smv(Export(model, built_in=False), [number])
-    try:
-        (answer,) = nusmv.run(nusmv.find_nusmv(program), text, traces=False, timeout=seconds)
-    except GaveUp as reason:
-        return SpecUndecided(str(reason))
-    if answer.holds != holds:
-        raise ReplayError(phrase("nusmv-differs", verdict="true" if answer.holds else "false"))
-    return SpecTrue()
-
-
-def finding(model: PathModel, spec: Spec, violation: SpecViolation) -> Draft:
-    """Return the finding for a violated specification, with the path of one copy."""
-    message, formula, copies, run, home = violation
-    names, topic = model.net.names, message.topic
-    source, scenario = names[home], model.scenarios[message.colour]
-    walk, loop = [int(copies.locations[state]) for state in run.states], run.loop
-    if loop is not None:
-        walk, loop = shortened(walk, loop)
-    constant_variables = {"src": source, "topic": topic}
-    if scenario.colour:
-        constant_variables["colour"] = scenario.colour.name
-    trace = SpecTrace(tuple({**constant_variables, "loc": names[broker]} for broker in walk), loop)
-    closing = [walk[loop]] if loop is not None and loop < len(walk) - 1 else []
-    where = phrase("in-spec-colour", colour=scenario.colour.name) if scenario.colour and scenario.failed else ""
-    # `momlint.deployments.incomplete` reads the reason, to decide which unread input could undo the violation.
-    if is_monotone(formula, rising=False):
-        text = phrase("copy-violates-spec", title=title(spec), topic=topic, source=source, where=where)
-    elif spec.logic == "ctl" and is_monotone(formula, rising=True):
-        text = phrase("no-copy-satisfies-spec", title=title(spec), topic=topic, source=source, where=where)
-    else:
-        text = phrase("copies-violate-spec", title=title(spec), topic=topic, source=source, where=where)
-    draft = Draft(
-        "MOM701",
-        spec.formula_place(),
-        text,
-        label="false" if home == message.source else f"false after the failover to `{names[message.source]}`",
-        help="correct the links or filters (`momlint trace` shows every copy of the message), or the specification"
-        + _about_fallback(message, copies),
-        data={"specification": spec.name or ""},
-        witness=Witness(
-            source=source,
-            walk=tuple(names[broker] for broker in (*walk, *closing)),
-            trace=tuple(trace.lines()),
-            topic=topic,
-        ),
-    )
-    if scenario.colour is None and scenario.failed:
-        when = phrase("when-failed", failed=scenario.words, verb=scenario.verb)
-        text = phrase("spec-false-when-tolerated", fault=text, when=when)
-        help_ = f"{draft.help}; {how_to_limit(model.names, spec)}"
-        return replace(named(draft, scenario), message=text, help=help_, warned=True)
-    return replace(named(draft, scenario), message=text) if scenario.colour else draft
-
-
-def _about_fallback(message: SpecMessage, copies: CopyStates) -> str:
-    """Return a clause for the help if a fallback has taken a copy from a working link. Delivery assumes otherwise."""
-    net = message.net
-    for copy in copies.states:
-        for step, _ in message.sends(copy):
-            group = net.forks.groups.get(step.arc)
-            if group is not None and any(step.arc in arcs for arcs in group.depriving):
-                link = net.topology.links[net.arcs[step.arc].link]
-                return f"; here the fallback `{link.id}` takes the message, which a specification must allow for"
-    return ""
 
 
 def is_monotone(formula: Formula, *, rising: bool) -> bool:

@@ -1,9 +1,7 @@
 """Renders a bridged topology as a NuSMV model or an SMT-LIB script.
 
-`export` computes the links, messages and claims. This module turns them into the variables of the Jinja templates. A
-`Table` is a condition on the variables of the model.
-
-Describes the forwarding rules and properties of a bridged topology for the SMV and SMT-LIB templates.
+`Export` computes the links, messages and claims. `render_smv` and `render_smt2` turn them into the variables of the
+Jinja templates. A `Table` is a condition on the variables of the model.
 
 One example topic stands for each topic class, so filters and rewrites become finite tables. So does the demand for a
 link that forwards only on demand. Failures, transit, hop counters, split horizon and visited sets remain rules, which
@@ -74,6 +72,278 @@ TOO_LONG = 0
 
 #: A condition: some row holds, and a row holds if each of its variables has one of the listed values.
 Table: TypeAlias = list[dict[str, list[int]]]
+
+
+class Export:
+    """The messages, links and properties of a topology. Raises `TooLarge`.
+
+    Without `built_in`, it holds only what the specifications need.
+    """
+
+    def __init__(self, model: PathModel, *, built_in: bool = True, omitted: Omitted | None = None) -> None:
+        self.model, self.net = model, model.net
+        #: The numbers of the brokers that the model has.
+        self.brokers = [broker for broker in range(len(self.net.outs)) if not (omitted and broker in omitted.brokers)]
+        self.scenarios = model.scenarios
+        self.has_demand = any(arc.demand_hops is not None for arc in self.net.arcs)
+        self.has_demand |= bool(model.formulas) and any(arc.choice and arc.choice.fallback for arc in self.net.arcs)
+        self.names: dict[Tokens, int] = {(): TOO_LONG}
+        self.messages: dict[PublishedMessage, SpecMessage] = {}
+        self._classes: dict[tuple[int, int], Classes] = {}
+        #: Numbers each fork with each name that reaches it. The copies with one name get the same outcome.
+        self.decisions: dict[tuple[Fork, int], int] = {}
+        self._steps = 0
+        self._claims: dict[tuple[str, bool, int | None, int], ExportedClaim] = {}
+        #: For each required delivery and message, the different sets of places that requirements accept.
+        self._accepted: dict[tuple[str, PublishedMessage], list[frozenset[tuple[int, int]]]] = defaultdict(list)
+        #: For each specification, whether it is about the declared publications only.
+        self.is_declared = [model.applies_to_publications(formula) for _, formula in model.formulas]
+        #: The messages of the specifications, by their `is_declared`. They are grouped by the home and the server of
+        #: the publishers that have moved, and None stands for all other publishers.
+        self.by_move: dict[bool, dict[tuple[int, int] | None, list[PublishedMessage]]] = {}
+        self._add_specifications()
+        self._requirements: Sequence[Requirement] = ()
+        if built_in:
+            self._requirements = omitted.requirements if omitted else list_requirements(self.net).required
+            for colour, scenario in enumerate(self.scenarios):
+                self._add_publications(colour, scenario)
+                self._add_requirements(colour, scenario)
+        self.claims = [*self._claims.values()]
+        self.tokens = [*self.names]
+        self.links = self._links()
+
+    def table(self, columns: Sequence[str], rows: Iterable[Sequence[int]]) -> Table:
+        """Return the condition that some variables have the values of a row. Variables with one value are omitted."""
+        unused = {"colour": len(self.scenarios) == 1, "demand": not self.has_demand}
+        varying = [number for number, column in enumerate(columns) if not unused.get(column)]
+        groups = {tuple(frozenset({row[number]}) for number in varying) for row in rows}
+        # Merge the rows that differ in only one variable, to keep the condition short.
+        for axis in reversed(range(len(varying))):
+            merged: dict[tuple[frozenset[int], ...], set[int]] = defaultdict(set)
+            for group in groups:
+                merged[group[:axis] + group[axis + 1 :]] |= group[axis]
+            groups = {(*rest[:axis], frozenset(values), *rest[axis:]) for rest, values in merged.items()}
+        ordered = sorted([sorted(values) for values in group] for group in groups)
+        return [{columns[number]: values for number, values in zip(varying, row, strict=True)} for row in ordered]
+
+    def demand(self, wanted: int) -> int:
+        """Return the value of `demand` for a kind of property. It varies only if the kinds differ."""
+        return wanted if self.has_demand else SUBSCRIPTIONS
+
+    @cached_property
+    def declared(self) -> list[PublishedMessage]:
+        """Return the messages that match a publication."""
+        published = [scenario.net.published_at for scenario in self.scenarios]
+        return [
+            start
+            for start in self.messages
+            if self._matches_any(published[start.colour].get(start.src, ()), self.tokens[start.topic])
+        ]
+
+    @cached_property
+    def checked(self) -> list[PublishedMessage]:
+        """Return the messages that must not loop or arrive twice."""
+        return [start for start in self.declared if start.demand == SUBSCRIPTIONS and self.net.may_publish(start.src)]
+
+    def subscribed(self) -> Table:
+        """Return the condition that a copy is at a broker where a second one would be a duplicate."""
+        rows = set()
+        for colour, broker, name in {(start.colour, *place) for start in self.checked for place in self._places(start)}:
+            if is_duplicate(self.scenarios[colour].net, self.model.sets, broker, self.tokens[name]):
+                rows.add((colour, broker, name))
+        return self.table(("colour", "node", "name"), rows)
+
+    def _matches_any(self, needs: Iterable[Need], topic: Tokens) -> bool:
+        return any(need.pattern is None or self.model.sets.matches(whole(need.pattern), topic) for need in needs)
+
+    def _name(self, topic: Tokens) -> int:
+        return self.names.setdefault(topic, len(self.names))
+
+    def _places(self, start: PublishedMessage) -> Iterator[tuple[int, int]]:
+        """Yield the brokers and names to which the filters lead a message, whatever the loop prevention."""
+        topic_class = self.messages[start].topic_class
+        return ((broker, self._name(topic_class.called(topic))) for broker, topic in topic_class.steps)
+
+    def _add(self, colour: int, demand: int, net: BridgedNetwork, source: int, topic: Tokens) -> PublishedMessage:
+        """Add a message, and follow its topic through the filters."""
+        start = PublishedMessage(colour, self.demand(demand), source, self._name(topic))
+        if start not in self.messages:
+            if start[:2] not in self._classes:
+                self._classes[start[:2]] = Classes(net, sets=self.model.sets)
+            (found,) = self._classes[start[:2]].split(source, [Constrained((whole(exactly(topic)),), ())])
+            self.messages[start] = SpecMessage(colour, source, net, found)
+            # The names get their numbers in the order in which the messages reach them.
+            for _, name in found.steps:
+                self._name(found.called(name))
+            self._steps += steps_of(net, found)
+            if self._steps > MAX_STEPS:
+                raise TooLarge
+        return start
+
+    def _add_specifications(self) -> None:
+        """Add an example message for each set of topics that the filters of the specifications distinguish."""
+        filters = map(TopicMatches, filters_in(formula for _, formula in self.model.formulas))
+        # This formula is never trivial, so its cases are all the topic sets that the filters distinguish.
+        nontrivial: Formula = Same("src", "loc")
+        nontrivial = reduce(lambda left, right: BooleanOperation("xor", left, right), filters, nontrivial)
+        for declared in sorted(set(self.is_declared)):
+            by_move = self.by_move[declared] = defaultdict(list)
+            for case in self.model.cases(nontrivial, declared=declared, homes=self.brokers):
+                move = None if case.home == case.source else (case.home, case.source)
+                for message in self.model.messages(case):
+                    start = self._add(
+                        case.colour, SPECIFICATIONS, message.net, case.source, message.topic_class.example
+                    )
+                    by_move[move].append(start)
+
+    def _add_publications(self, colour: int, scenario: Scenario) -> None:
+        """Add the published messages of a scenario, which must not loop or arrive twice."""
+        net = scenario.net
+        classes = Classes(net, sets=self.model.sets)
+        for source in net.origins:
+            for topic_class in classes.of(source):
+                self._add(colour, SUBSCRIPTIONS, net, source, topic_class.example)
+
+    def _add_requirements(self, colour: int, scenario: Scenario) -> None:
+        """Add the messages and claims of the requirements in a scenario."""
+        requirements = [requirement.moved(scenario.moved) for requirement in self._requirements]
+        connected = RequiredPublishers.of(scenario, self._requirements)
+        demanding = with_demand(scenario.net, requirements)
+        follower = Follower(demanding, requirements)
+        # The templates count every step, but a step inside a broker is not a hop.
+        counts_hops = all(demanding.hops_of(arc) == 1 for arc in demanding.arcs)
+        for declared, requirement in zip(self._requirements, requirements, strict=True):
+            if requirement.subscribers:
+                hops = requirement.topic.max_hops if counts_hops else None
+                clients = tuple(end.client for end in requirement.subscribers if end.client and not end.queue)
+                for followed in follower.follow(requirement._replace(readers=(*requirement.readers, *clients))):
+                    for source in requirement.publishers:
+                        if followed.publishers >> source & 1:
+                            start = self._add(colour, REQUIREMENTS, demanding, source, followed.topic_class.example)
+                            self._add_deliveries(start, requirement, followed, connected, hops)
+            if requirement.never:
+                failover_targets = {scenario.moved.publishers.get(broker) for broker in declared.publishers}
+                self._add_forbidden(colour, requirement, demanding, failover_targets)
+            if requirement.readers:
+                self._add_readers(colour, requirement._replace(subscribers=()), self.model.forwarding(demanding))
+
+    def _add_deliveries(
+        self,
+        start: PublishedMessage,
+        requirement: Requirement,
+        followed: Followed,
+        connected: RequiredPublishers | None,
+        hops: int | None,
+    ) -> None:
+        """Add the claims that a message reaches each subscriber of a requirement, within `hops` if that is set."""
+        source = start.src
+        within = "" if hops is None else f" within {counted(hops, 'hop')}"
+        for number, (broker, _, queue, client) in enumerate(requirement.subscribers):
+            is_required = connected is None or connected(requirement.topic.name, broker) >> source & 1
+            is_trivial = broker == source and not (queue or client or requirement.topic.arrives_as)
+            if is_trivial or not is_required:
+                continue
+            spots = followed.accepted.get(number, [])
+            if client and not queue:
+                spots = [spot for spot in spots if spot in followed.readable.get(client, ())]
+            places = [(at, followed.topic_class.called(name)) for at, name in spots]
+            target = self.net.names[broker]
+            if client:
+                target = f"client {client.name} at {target}"
+            elif queue:
+                target = f"queue {queue.name} at {target}"
+            self._claim(f"{requirement.label} reaches {target}{within}", start, places, hops=hops)
+
+    def _add_readers(self, colour: int, requirement: Requirement, net: BridgedNetwork) -> None:
+        """Add the claims that the clients in ``never`` get no name that they may read."""
+        for followed in Follower(net, [requirement]).follow(requirement):
+            topic_class = followed.topic_class
+            for source in followed.arrivals.senders:
+                start = self._add(colour, SPECIFICATIONS, net, source, topic_class.example)
+                for reader in requirement.readers:
+                    places = [(at, topic_class.called(name)) for at, name in followed.readable.get(reader, ())]
+                    title = f"{requirement.label} never reaches client {reader.name}"
+                    self._claim(title, start, places, arrives=False, by_name=True)
+
+    def _add_forbidden(
+        self, colour: int, requirement: Requirement, demanding: BridgedNetwork, failover_targets: set[int | None]
+    ) -> None:
+        """Add the claims of ``never``. A publisher's own broker is exempt, unless it took over other publishers."""
+        is_open = self.net.topology.partial_topics
+        demand, net = (SPECIFICATIONS, self.model.forwarding(demanding)) if is_open else (REQUIREMENTS, demanding)
+        classes = Classes(net, sets=self.model.sets)
+        for source in requirement.publishers:
+            for topic_class in classes.split(source, requirement.topics(net, source)):
+                start = self._add(colour, demand, net, source, topic_class.example)
+                for broker in requirement.never:
+                    is_own = source in requirement.topic.exempt_publishers(broker)
+                    if is_own and (broker != source or broker not in failover_targets):
+                        continue
+                    places = [(at, ()) for at, owner in enumerate(net.owners) if broker in (at, owner)]
+                    title = f"{requirement.label} never reaches {net.names[broker]}"
+                    self._claim(title, start, places, arrives=False)
+
+    def _claim(
+        self,
+        title: str,
+        start: PublishedMessage,
+        places: Iterable[tuple[int, Tokens]],
+        *,
+        arrives: bool = True,
+        hops: int | None = None,
+        by_name: bool = False,
+    ) -> None:
+        """Add a case to a claim. Each further requirement with this title and message needs a claim of its own."""
+        numbered, position = frozenset((broker, self._name(name)) for broker, name in places), 0
+        if arrives:
+            accepted = self._accepted[title, start]
+            if numbered not in accepted:
+                accepted.append(numbered)
+            position = accepted.index(numbered)
+        claim = ExportedClaim(title, arrives, hops, [], by_name)
+        self._claims.setdefault((title, arrives, hops, position), claim).cases.append((start, numbered))
+
+    def _links(self) -> list[ExportedLink]:
+        """Tabulate the filters of each link, for the names that may arrive at its broker."""
+        links: dict[tuple[int, int, int, int], ExportedLink] = {}
+
+        def link_of(net: BridgedNetwork, index: int, nth: int, colour: int) -> ExportedLink:
+            arc = net.arcs[index]
+            link = links.setdefault((index, arc.tail, arc.head, nth), ExportedLink(0, index, arc, nth))
+            link.colours.add(colour)
+            return link
+
+        for colour, scenario in enumerate(self.scenarios):
+            for index in (index for outs in scenario.net.outs for index in outs):
+                link_of(scenario.net, index, 0, colour)
+        # Collect the names at each broker, and the demand and run-time choices of each link.
+        names_at: dict[int, set[int]] = defaultdict(set)
+        grown = set()
+        for start, (colour, _, net, topic_class) in self.messages.items():
+            grown |= {(broker, topic_class.called(topic)) for broker, topic in topic_class.deep}
+            forks = net.forks.possible if start.demand == SPECIFICATIONS else net.forks.of_arc
+            for (broker, topic), steps in topic_class.steps.items():
+                name = self._name(topic_class.called(topic))
+                names_at[broker].add(name)
+                for step in steps:
+                    link = link_of(net, step.arc, step.nth, colour)
+                    link.demanded.add((colour, start.demand, name))
+                    if fork := forks.get(step.arc):
+                        decision = self.decisions.setdefault((fork, name), len(self.decisions))
+                        outcomes = tuple(number for number, arcs in enumerate(fork.alternatives) if step.arc in arcs)
+                        link.picked.setdefault((decision, outcomes), set()).add((colour, start.demand, name))
+        # Number the links, and apply their filters to those names.
+        scope, ordered = FilterIndex(self.net), [links[key] for key in sorted(links)]
+        for number, link in enumerate(ordered, 1):
+            link.number = number
+            for name in sorted(names_at[link.arc.tail]):
+                entry = scope.first_match(link.index, self.tokens[name], self.model.sets)
+                if entry is not None and not link.arc.entries[entry].deny:
+                    after = link.arc.entries[entry].renamed(self.tokens[name], glued=self.net.language.glued)
+                    is_cut = (link.arc.head, after) in grown and self.names.get(after) not in names_at[link.arc.head]
+                    link.renames[name] = TOO_LONG if is_cut else self._name(after)
+        self.tokens = [*self.names]
+        return ordered
 
 
 @dataclass
@@ -373,275 +643,3 @@ class Omitted(NamedTuple):
 def steps_of(net: BridgedNetwork, topic_class: TopicClass) -> int:
     """Count the forwarding steps of one message of a class: its spots, and the links that leave them."""
     return sum(1 + len(net.outs[broker]) for broker, _ in topic_class.steps)
-
-
-class Export:
-    """The messages, links and properties of a topology. Raises `TooLarge`.
-
-    Without `built_in`, it holds only what the specifications need.
-    """
-
-    def __init__(self, model: PathModel, *, built_in: bool = True, omitted: Omitted | None = None) -> None:
-        self.model, self.net = model, model.net
-        #: The numbers of the brokers that the model has.
-        self.brokers = [broker for broker in range(len(self.net.outs)) if not (omitted and broker in omitted.brokers)]
-        self.scenarios = model.scenarios
-        self.has_demand = any(arc.demand_hops is not None for arc in self.net.arcs)
-        self.has_demand |= bool(model.formulas) and any(arc.choice and arc.choice.fallback for arc in self.net.arcs)
-        self.names: dict[Tokens, int] = {(): TOO_LONG}
-        self.messages: dict[PublishedMessage, SpecMessage] = {}
-        self._classes: dict[tuple[int, int], Classes] = {}
-        #: Numbers each fork with each name that reaches it. The copies with one name get the same outcome.
-        self.decisions: dict[tuple[Fork, int], int] = {}
-        self._steps = 0
-        self._claims: dict[tuple[str, bool, int | None, int], ExportedClaim] = {}
-        #: For each required delivery and message, the different sets of places that requirements accept.
-        self._accepted: dict[tuple[str, PublishedMessage], list[frozenset[tuple[int, int]]]] = defaultdict(list)
-        #: For each specification, whether it is about the declared publications only.
-        self.is_declared = [model.applies_to_publications(formula) for _, formula in model.formulas]
-        #: The messages of the specifications, by their `is_declared`. They are grouped by the home and the server of
-        #: the publishers that have moved, and None stands for all other publishers.
-        self.by_move: dict[bool, dict[tuple[int, int] | None, list[PublishedMessage]]] = {}
-        self._add_specifications()
-        self._requirements: Sequence[Requirement] = ()
-        if built_in:
-            self._requirements = omitted.requirements if omitted else list_requirements(self.net).required
-            for colour, scenario in enumerate(self.scenarios):
-                self._add_publications(colour, scenario)
-                self._add_requirements(colour, scenario)
-        self.claims = [*self._claims.values()]
-        self.tokens = [*self.names]
-        self.links = self._links()
-
-    def table(self, columns: Sequence[str], rows: Iterable[Sequence[int]]) -> Table:
-        """Return the condition that some variables have the values of a row. Variables with one value are omitted."""
-        unused = {"colour": len(self.scenarios) == 1, "demand": not self.has_demand}
-        varying = [number for number, column in enumerate(columns) if not unused.get(column)]
-        groups = {tuple(frozenset({row[number]}) for number in varying) for row in rows}
-        # Merge the rows that differ in only one variable, to keep the condition short.
-        for axis in reversed(range(len(varying))):
-            merged: dict[tuple[frozenset[int], ...], set[int]] = defaultdict(set)
-            for group in groups:
-                merged[group[:axis] + group[axis + 1 :]] |= group[axis]
-            groups = {(*rest[:axis], frozenset(values), *rest[axis:]) for rest, values in merged.items()}
-        ordered = sorted([sorted(values) for values in group] for group in groups)
-        return [{columns[number]: values for number, values in zip(varying, row, strict=True)} for row in ordered]
-
-    def demand(self, wanted: int) -> int:
-        """Return the value of `demand` for a kind of property. It varies only if the kinds differ."""
-        return wanted if self.has_demand else SUBSCRIPTIONS
-
-    @cached_property
-    def declared(self) -> list[PublishedMessage]:
-        """Return the messages that match a publication."""
-        published = [scenario.net.published_at for scenario in self.scenarios]
-        return [
-            start
-            for start in self.messages
-            if self._matches_any(published[start.colour].get(start.src, ()), self.tokens[start.topic])
-        ]
-
-    @cached_property
-    def checked(self) -> list[PublishedMessage]:
-        """Return the messages that must not loop or arrive twice."""
-        return [start for start in self.declared if start.demand == SUBSCRIPTIONS and self.net.may_publish(start.src)]
-
-    def subscribed(self) -> Table:
-        """Return the condition that a copy is at a broker where a second one would be a duplicate."""
-        rows = set()
-        for colour, broker, name in {(start.colour, *place) for start in self.checked for place in self._places(start)}:
-            if is_duplicate(self.scenarios[colour].net, self.model.sets, broker, self.tokens[name]):
-                rows.add((colour, broker, name))
-        return self.table(("colour", "node", "name"), rows)
-
-    def _matches_any(self, needs: Iterable[Need], topic: Tokens) -> bool:
-        return any(need.pattern is None or self.model.sets.matches(whole(need.pattern), topic) for need in needs)
-
-    def _name(self, topic: Tokens) -> int:
-        return self.names.setdefault(topic, len(self.names))
-
-    def _places(self, start: PublishedMessage) -> Iterator[tuple[int, int]]:
-        """Yield the brokers and names to which the filters lead a message, whatever the loop prevention."""
-        topic_class = self.messages[start].topic_class
-        return ((broker, self._name(topic_class.called(topic))) for broker, topic in topic_class.steps)
-
-    def _add(self, colour: int, demand: int, net: BridgedNetwork, source: int, topic: Tokens) -> PublishedMessage:
-        """Add a message, and follow its topic through the filters."""
-        start = PublishedMessage(colour, self.demand(demand), source, self._name(topic))
-        if start not in self.messages:
-            if start[:2] not in self._classes:
-                self._classes[start[:2]] = Classes(net, sets=self.model.sets)
-            (found,) = self._classes[start[:2]].split(source, [Constrained((whole(exactly(topic)),), ())])
-            self.messages[start] = SpecMessage(colour, source, net, found)
-            # The names get their numbers in the order in which the messages reach them.
-            for _, name in found.steps:
-                self._name(found.called(name))
-            self._steps += steps_of(net, found)
-            if self._steps > MAX_STEPS:
-                raise TooLarge
-        return start
-
-    def _add_specifications(self) -> None:
-        """Add an example message for each set of topics that the filters of the specifications distinguish."""
-        filters = map(TopicMatches, filters_in(formula for _, formula in self.model.formulas))
-        # This formula is never trivial, so its cases are all the topic sets that the filters distinguish.
-        nontrivial: Formula = Same("src", "loc")
-        nontrivial = reduce(lambda left, right: BooleanOperation("xor", left, right), filters, nontrivial)
-        for declared in sorted(set(self.is_declared)):
-            by_move = self.by_move[declared] = defaultdict(list)
-            for case in self.model.cases(nontrivial, declared=declared, homes=self.brokers):
-                move = None if case.home == case.source else (case.home, case.source)
-                for message in self.model.messages(case):
-                    start = self._add(
-                        case.colour, SPECIFICATIONS, message.net, case.source, message.topic_class.example
-                    )
-                    by_move[move].append(start)
-
-    def _add_publications(self, colour: int, scenario: Scenario) -> None:
-        """Add the published messages of a scenario, which must not loop or arrive twice."""
-        net = scenario.net
-        classes = Classes(net, sets=self.model.sets)
-        for source in net.origins:
-            for topic_class in classes.of(source):
-                self._add(colour, SUBSCRIPTIONS, net, source, topic_class.example)
-
-    def _add_requirements(self, colour: int, scenario: Scenario) -> None:
-        """Add the messages and claims of the requirements in a scenario."""
-        requirements = [requirement.moved(scenario.moved) for requirement in self._requirements]
-        connected = RequiredPublishers.of(scenario, self._requirements)
-        demanding = with_demand(scenario.net, requirements)
-        follower = Follower(demanding, requirements)
-        # The templates count every step, but a step inside a broker is not a hop.
-        counts_hops = all(demanding.hops_of(arc) == 1 for arc in demanding.arcs)
-        for declared, requirement in zip(self._requirements, requirements, strict=True):
-            if requirement.subscribers:
-                hops = requirement.topic.max_hops if counts_hops else None
-                clients = tuple(end.client for end in requirement.subscribers if end.client and not end.queue)
-                for followed in follower.follow(requirement._replace(readers=(*requirement.readers, *clients))):
-                    for source in requirement.publishers:
-                        if followed.publishers >> source & 1:
-                            start = self._add(colour, REQUIREMENTS, demanding, source, followed.topic_class.example)
-                            self._add_deliveries(start, requirement, followed, connected, hops)
-            if requirement.never:
-                failover_targets = {scenario.moved.publishers.get(broker) for broker in declared.publishers}
-                self._add_forbidden(colour, requirement, demanding, failover_targets)
-            if requirement.readers:
-                self._add_readers(colour, requirement._replace(subscribers=()), self.model.forwarding(demanding))
-
-    def _add_deliveries(
-        self,
-        start: PublishedMessage,
-        requirement: Requirement,
-        followed: Followed,
-        connected: RequiredPublishers | None,
-        hops: int | None,
-    ) -> None:
-        """Add the claims that a message reaches each subscriber of a requirement, within `hops` if that is set."""
-        source = start.src
-        within = "" if hops is None else f" within {counted(hops, 'hop')}"
-        for number, (broker, _, queue, client) in enumerate(requirement.subscribers):
-            is_required = connected is None or connected(requirement.topic.name, broker) >> source & 1
-            is_trivial = broker == source and not (queue or client or requirement.topic.arrives_as)
-            if is_trivial or not is_required:
-                continue
-            spots = followed.accepted.get(number, [])
-            if client and not queue:
-                spots = [spot for spot in spots if spot in followed.readable.get(client, ())]
-            places = [(at, followed.topic_class.called(name)) for at, name in spots]
-            target = self.net.names[broker]
-            if client:
-                target = f"client {client.name} at {target}"
-            elif queue:
-                target = f"queue {queue.name} at {target}"
-            self._claim(f"{requirement.label} reaches {target}{within}", start, places, hops=hops)
-
-    def _add_readers(self, colour: int, requirement: Requirement, net: BridgedNetwork) -> None:
-        """Add the claims that the clients in ``never`` get no name that they may read."""
-        for followed in Follower(net, [requirement]).follow(requirement):
-            topic_class = followed.topic_class
-            for source in followed.arrivals.senders:
-                start = self._add(colour, SPECIFICATIONS, net, source, topic_class.example)
-                for reader in requirement.readers:
-                    places = [(at, topic_class.called(name)) for at, name in followed.readable.get(reader, ())]
-                    title = f"{requirement.label} never reaches client {reader.name}"
-                    self._claim(title, start, places, arrives=False, by_name=True)
-
-    def _add_forbidden(
-        self, colour: int, requirement: Requirement, demanding: BridgedNetwork, failover_targets: set[int | None]
-    ) -> None:
-        """Add the claims of ``never``. A publisher's own broker is exempt, unless it took over other publishers."""
-        is_open = self.net.topology.partial_topics
-        demand, net = (SPECIFICATIONS, self.model.forwarding(demanding)) if is_open else (REQUIREMENTS, demanding)
-        classes = Classes(net, sets=self.model.sets)
-        for source in requirement.publishers:
-            for topic_class in classes.split(source, requirement.topics(net, source)):
-                start = self._add(colour, demand, net, source, topic_class.example)
-                for broker in requirement.never:
-                    is_own = source in requirement.topic.exempt_publishers(broker)
-                    if is_own and (broker != source or broker not in failover_targets):
-                        continue
-                    places = [(at, ()) for at, owner in enumerate(net.owners) if broker in (at, owner)]
-                    title = f"{requirement.label} never reaches {net.names[broker]}"
-                    self._claim(title, start, places, arrives=False)
-
-    def _claim(
-        self,
-        title: str,
-        start: PublishedMessage,
-        places: Iterable[tuple[int, Tokens]],
-        *,
-        arrives: bool = True,
-        hops: int | None = None,
-        by_name: bool = False,
-    ) -> None:
-        """Add a case to a claim. Each further requirement with this title and message needs a claim of its own."""
-        numbered, position = frozenset((broker, self._name(name)) for broker, name in places), 0
-        if arrives:
-            accepted = self._accepted[title, start]
-            if numbered not in accepted:
-                accepted.append(numbered)
-            position = accepted.index(numbered)
-        claim = ExportedClaim(title, arrives, hops, [], by_name)
-        self._claims.setdefault((title, arrives, hops, position), claim).cases.append((start, numbered))
-
-    def _links(self) -> list[ExportedLink]:
-        """Tabulate the filters of each link, for the names that may arrive at its broker."""
-        links: dict[tuple[int, int, int, int], ExportedLink] = {}
-
-        def link_of(net: BridgedNetwork, index: int, nth: int, colour: int) -> ExportedLink:
-            arc = net.arcs[index]
-            link = links.setdefault((index, arc.tail, arc.head, nth), ExportedLink(0, index, arc, nth))
-            link.colours.add(colour)
-            return link
-
-        for colour, scenario in enumerate(self.scenarios):
-            for index in (index for outs in scenario.net.outs for index in outs):
-                link_of(scenario.net, index, 0, colour)
-        # Collect the names at each broker, and the demand and run-time choices of each link.
-        names_at: dict[int, set[int]] = defaultdict(set)
-        grown = set()
-        for start, (colour, _, net, topic_class) in self.messages.items():
-            grown |= {(broker, topic_class.called(topic)) for broker, topic in topic_class.deep}
-            forks = net.forks.possible if start.demand == SPECIFICATIONS else net.forks.of_arc
-            for (broker, topic), steps in topic_class.steps.items():
-                name = self._name(topic_class.called(topic))
-                names_at[broker].add(name)
-                for step in steps:
-                    link = link_of(net, step.arc, step.nth, colour)
-                    link.demanded.add((colour, start.demand, name))
-                    if fork := forks.get(step.arc):
-                        decision = self.decisions.setdefault((fork, name), len(self.decisions))
-                        outcomes = tuple(number for number, arcs in enumerate(fork.alternatives) if step.arc in arcs)
-                        link.picked.setdefault((decision, outcomes), set()).add((colour, start.demand, name))
-        # Number the links, and apply their filters to those names.
-        scope, ordered = FilterIndex(self.net), [links[key] for key in sorted(links)]
-        for number, link in enumerate(ordered, 1):
-            link.number = number
-            for name in sorted(names_at[link.arc.tail]):
-                entry = scope.first_match(link.index, self.tokens[name], self.model.sets)
-                if entry is not None and not link.arc.entries[entry].deny:
-                    after = link.arc.entries[entry].renamed(self.tokens[name], glued=self.net.language.glued)
-                    is_cut = (link.arc.head, after) in grown and self.names.get(after) not in names_at[link.arc.head]
-                    link.renames[name] = TOO_LONG if is_cut else self._name(after)
-        self.tokens = [*self.names]
-        return ordered

@@ -1,17 +1,11 @@
-"""Lists the run-time choices under which a message may violate a specification.
+"""Builds the transition systems on which the temporal specifications of a bridged topology are checked.
 
-At a fork, a broker gives a copy to one of several alternatives. A *decision* is a fork together with one name of the
-message, and a *way of choosing* picks an outcome for each decision. A fallback is an alternative like any other.
+Each copy of a message is one path, and a copy that is not forwarded stays at its broker for ever. A message is a
+topic class at one source in one colour. The filters of a formula refine the classes, so all topics of a class give
+the formula the same value. In a formula, `src` is the publisher's *home*, even after a failover. The source is the
+broker that then serves the publisher, and `loc` is the current one.
 
-The search picks one decision at a time. If the formula certainly holds whatever the open decisions are, it skips all
-the ways that complete the current picks. For CTL, a three-valued evaluation decides this.
-
-Builds the transition systems on which the temporal specifications of a bridged topology are checked.
-
-Each copy of a message is one path, and a copy that is not forwarded stays at its broker for ever. A message is a topic
-class at one source in one colour. The filters of a formula refine the classes, so all topics of a
-class give the formula the same value. In a formula, `src` is the publisher's *home*, even after a failover. The source
-is the broker that then serves the publisher, and `loc` is the current one.
+`PathModel` lists the messages. `resolved` picks the run-time choices under which one may violate a formula.
 """
 
 from __future__ import annotations
@@ -79,218 +73,6 @@ STAND_IN_FROM = 50
 #: The condition that a client can publish the topic, because it begins with the broker's prefix.
 _HAS_PREFIX = TopicMatches("")
 _EVERY_TOPIC = Constrained((), ())
-
-
-def resolved(
-    message: SpecMessage, formula: Formula, owners: NDArray[np.int64], *, is_ltl: bool
-) -> Iterator[SpecMessage | None]:
-    """Yield the message under each way of choosing, or None for skipped ways. Raises `TooLarge` or `TooManyStates`."""
-    forks = message.net.forks.possible if message.net.has_choices else {}
-    steps = message.topic_class.steps.items() if forks else ()
-    decisions = {(forks[step.arc], name) for (_, name), outgoing in steps for step in outgoing if step.arc in forks}
-    if not decisions:
-        yield message
-        return
-    skips = prod(len(_outcomes(fork)) for fork, _ in decisions) > MAX_LISTED
-    waiting: list[_Picks] = [{}]
-    for _ in range(_MAX_VISITED):
-        if not waiting:
-            return
-        picks = waiting.pop()
-        chosen = _restricted(message, picks)
-        copies = _OpenCopies(chosen, owners, picks)
-        if copies.undecided is None:
-            yield chosen
-        elif skips and not copies.grows and copies.satisfy(formula, is_ltl=is_ltl):
-            yield None
-        else:
-            waiting += ({**picks, copies.undecided: arcs} for arcs in _outcomes(copies.undecided[0]))
-    raise TooLarge
-
-
-def _outcomes(fork: Fork) -> tuple[tuple[int, ...], ...]:
-    return (*fork.alternatives, ()) if fork.optional else fork.alternatives
-
-
-def _restricted(message: SpecMessage, picks: _Picks) -> SpecMessage:
-    """Return a message without the steps that are not picked."""
-    steps = {**message.topic_class.steps}
-    for (fork, name), picked in picks.items():
-        others = {arc for arcs in fork.alternatives for arc in arcs}.difference(picked)
-        steps[fork.broker, name] = tuple(step for step in steps[fork.broker, name] if step.arc not in others)
-    return message._replace(topic_class=replace(message.topic_class, steps=steps))
-
-
-class CopyStates:
-    """The states of the copies of one message. Implements `momlint.model.formulas.systems.System`.
-
-    If the topic `grows` without limit, the states are incomplete. Raises `TooLarge`.
-    """
-
-    def __init__(self, message: SpecMessage, owners: NDArray[np.int64]) -> None:
-        self.states = [Copy.published_at(message.source)]
-        self.grows = False
-        numbers = {self.states[0]: 0}
-        # `heads` lists the successors of all states in order, and `firsts` the position at which each state's begin.
-        firsts: list[int] = []
-        heads: list[int] = []
-        for state, copy in enumerate(self.states):
-            successors = set()
-            for _, after in message.sends(copy):
-                if after.spot in message.topic_class.deep:
-                    self.grows = True
-                    continue
-                successors.add(numbers.setdefault(after, len(self.states)))
-                if len(numbers) > len(self.states):
-                    self.states.append(after)
-            firsts.append(len(heads))
-            heads += sorted(successors) or [state]
-            if len(self.states) > MAX_STATES or len(heads) > MAX_TRANSITIONS:
-                raise TooLarge
-        self.locations = owners[[copy.broker for copy in self.states]]
-        self._firsts, self._heads = np.array([*firsts, len(heads)]), np.array(heads)
-
-    def let_stay(self, may_stay: Sequence[bool]) -> None:
-        """Make some states their own successors."""
-        successors = [
-            sorted({*self.successors(state), state} if stays else {*self.successors(state)})
-            for state, stays in enumerate(may_stay)
-        ]
-        self._firsts, self._heads = np.cumsum([0, *map(len, successors)]), np.concatenate(successors)
-
-    def atom(self, atom: Atom) -> Truth:
-        """Evaluate a constant or a condition on `loc` in every state."""
-        if isinstance(atom, TruthValue):
-            return np.full(len(self.states), atom.value)
-        assert isinstance(atom, VariableIn)
-        return np.isin(self.locations, sorted(atom.values))
-
-    def successors(self, state: int) -> NDArray[np.int64]:
-        """Return the successors of a state in ascending order."""
-        return self._heads[self._firsts[state] : self._firsts[state + 1]]
-
-    def before(self, targets: Truth) -> Truth:
-        """Return the states with a successor in `targets`. Raises `TooLarge`."""
-        if self._heads.size * (targets.size // len(self.states)) > 32 * MAX_TRANSITIONS:
-            raise TooLarge
-        result: Truth = np.logical_or.reduceat(targets[self._heads], self._firsts[:-1])
-        return result
-
-
-class _OpenCopies(CopyStates):
-    """The copies of a message under all the ways that complete `picks`. `undecided` is the first open decision."""
-
-    def __init__(self, message: SpecMessage, owners: NDArray[np.int64], picks: _Picks) -> None:
-        super().__init__(message, owners)
-        self.undecided: _Decision | None = None
-        forks, numbers = message.net.forks.possible, {copy: state for state, copy in enumerate(self.states)}
-        #: The decisions of each state, as the successors under each outcome. The first has only one outcome.
-        self._decisions: list[list[list[list[int]]]] = []
-        for copy in self.states:
-            moves = [(step.arc, numbers[after]) for step, after in message.sends(copy) if after in numbers]
-            is_open = {arc: arc in forks and (forks[arc], copy.topic) not in picks for arc, _ in moves}
-            decisions = [[[after for arc, after in moves if not is_open[arc]]]]
-            for fork in dict.fromkeys(forks[arc] for arc in is_open if is_open[arc]):
-                self.undecided = self.undecided or (fork, copy.topic)
-                decisions.append([[after for arc, after in moves if arc in arcs] for arcs in _outcomes(fork)])
-            self._decisions.append(decisions)
-        # A copy may stay if each decision has an outcome without a successor.
-        self.let_stay([not any(map(all, decisions)) for decisions in self._decisions])
-
-    def satisfy(self, formula: Formula, *, is_ltl: bool) -> bool:
-        """Return whether a formula holds however the open decisions fall. It may hold although this returns False."""
-        if is_ltl:
-            return refute_ltl(self, formula) is None
-        certainly_true, _ = self._bounds(formula)
-        return bool(certainly_true[0])
-
-    def _bounds(self, formula: Formula) -> tuple[Truth, Truth]:
-        """Return the states in which a CTL formula is certainly true, and those in which it is certainly false."""
-        match formula:
-            case Not(operand):
-                true, false = self._bounds(operand)
-                return false, true
-            case BooleanOperation(operator, left, right):
-                return _joined(operator, self._bounds(left), self._bounds(right))
-            case TemporalOperation(operator, operand, left):
-                true, false = self._bounds(operand)
-                step, dual = (self._some, self._every) if operator[0] == "E" else (self._every, self._some)
-                everywhere, nowhere = np.ones_like(true), np.zeros_like(true)
-                if operator[1] == "X":
-                    return step(true), dual(false)
-                if operator[1] == "G":
-                    always = _fixpoint(everywhere, lambda states: true & step(states))
-                    return always, _fixpoint(nowhere, lambda states: false | dual(states))
-                holds, fails = (everywhere, nowhere) if left is None else self._bounds(left)
-                until = _fixpoint(nowhere, lambda states: true | (holds & step(states)))
-                return until, _fixpoint(everywhere, lambda states: false & (fails | dual(states)))
-        true = self.atom(formula)
-        return true, ~true
-
-    def _every(self, targets: Truth) -> Truth:
-        """Return the states whose successors are certainly all in `targets`."""
-        return ~self.before(~targets)
-
-    def _some(self, targets: Truth) -> Truth:
-        """Return the states that certainly have a successor in `targets`."""
-        forced = [
-            any(all(any(targets[after] for after in outcome) for outcome in decision) for decision in decisions)
-            for decisions in self._decisions
-        ]
-        result: Truth = np.array(forced) | self._every(targets)
-        return result
-
-
-def _joined(operator: str, left: tuple[Truth, Truth], right: tuple[Truth, Truth]) -> tuple[Truth, Truth]:
-    (left_true, left_false), (right_true, right_false) = left, right
-    if operator == "&":
-        return left_true & right_true, left_false | right_false
-    if operator == "|":
-        return left_true | right_true, left_false & right_false
-    if operator == "->":
-        return left_false | right_true, left_true & right_false
-    equal = (left_true & right_true) | (left_false & right_false)
-    different = (left_true & right_false) | (left_false & right_true)
-    return (different, equal) if operator == "xor" else (equal, different)
-
-
-def _fixpoint(states: Truth, step: Callable[[Truth], Truth]) -> Truth:
-    while not np.array_equal(following := step(states), states):
-        states = following
-    return states
-
-
-class SpecMessage(NamedTuple):
-    """A topic class in the scenario with the index `colour`. `net` is the topology that forwards it."""
-
-    colour: int
-    source: int
-    net: BridgedNetwork
-    topic_class: TopicClass
-
-    @property
-    def topic(self) -> str:
-        """Return the example topic as the source's clients call it."""
-        example, prefix = self.topic_class.example, self.net.prefixes[self.source]
-        return self.net.language.text(example[len(prefix) :] if example[: len(prefix)] == prefix else example)
-
-    def sends(self, copy: Copy) -> list[tuple[Step, Copy]]:
-        """Return the steps of a copy. Only picked or open links remain, so ``once`` takes the first of them."""
-        return [(step, after) for step, after in sends(self.net, self.topic_class, copy, Guards()) if not step.unless]
-
-
-class SpecCase(NamedTuple):
-    """The topics of one `home` at its `source` in one scenario, with a formula that refers only to `loc`.
-
-    `shortcut` follows them only to the `StandIns` of the edges.
-    """
-
-    colour: int
-    source: int
-    topics: Constrained
-    formula: Formula
-    home: int
-    shortcut: Classes | None = None
 
 
 class PathModel:
@@ -474,6 +256,226 @@ class PathModel:
                 (topics._replace(inside=(*topics.inside, constraint)), _assuming(rest, condition, value=True)),
             ]
         return parts
+
+
+class SpecMessage(NamedTuple):
+    """A topic class in the scenario with the index `colour`. `net` is the topology that forwards it."""
+
+    colour: int
+    source: int
+    net: BridgedNetwork
+    topic_class: TopicClass
+
+    @property
+    def topic(self) -> str:
+        """Return the example topic as the source's clients call it."""
+        example, prefix = self.topic_class.example, self.net.prefixes[self.source]
+        return self.net.language.text(example[len(prefix) :] if example[: len(prefix)] == prefix else example)
+
+    def sends(self, copy: Copy) -> list[tuple[Step, Copy]]:
+        """Return the steps of a copy. Only picked or open links remain, so ``once`` takes the first of them."""
+        return [(step, after) for step, after in sends(self.net, self.topic_class, copy, Guards()) if not step.unless]
+
+
+class SpecCase(NamedTuple):
+    """The topics of one `home` at its `source` in one scenario, with a formula that refers only to `loc`.
+
+    `shortcut` follows them only to the `StandIns` of the edges.
+    """
+
+    colour: int
+    source: int
+    topics: Constrained
+    formula: Formula
+    home: int
+    shortcut: Classes | None = None
+
+
+def resolved(
+    message: SpecMessage, formula: Formula, owners: NDArray[np.int64], *, is_ltl: bool
+) -> Iterator[SpecMessage | None]:
+    """Yield the message under each way of choosing, or None for skipped ways. Raises `TooLarge` or `TooManyStates`.
+
+    At a fork, a broker gives a copy to one of several alternatives. A *decision* is a fork together with one name of
+    the message, and a *way of choosing* picks an outcome for each decision. A fallback is an alternative like any
+    other.
+
+    The search picks one decision at a time. If the formula certainly holds whatever the open decisions are, it skips
+    all the ways that complete the current picks. For CTL, a three-valued evaluation decides this.
+    """
+    forks = message.net.forks.possible if message.net.has_choices else {}
+    steps = message.topic_class.steps.items() if forks else ()
+    decisions = {(forks[step.arc], name) for (_, name), outgoing in steps for step in outgoing if step.arc in forks}
+    if not decisions:
+        yield message
+        return
+    skips = prod(len(_outcomes(fork)) for fork, _ in decisions) > MAX_LISTED
+    waiting: list[_Picks] = [{}]
+    for _ in range(_MAX_VISITED):
+        if not waiting:
+            return
+        picks = waiting.pop()
+        chosen = _restricted(message, picks)
+        copies = _OpenCopies(chosen, owners, picks)
+        if copies.undecided is None:
+            yield chosen
+        elif skips and not copies.grows and copies.satisfy(formula, is_ltl=is_ltl):
+            yield None
+        else:
+            waiting += ({**picks, copies.undecided: arcs} for arcs in _outcomes(copies.undecided[0]))
+    raise TooLarge
+
+
+def _outcomes(fork: Fork) -> tuple[tuple[int, ...], ...]:
+    return (*fork.alternatives, ()) if fork.optional else fork.alternatives
+
+
+def _restricted(message: SpecMessage, picks: _Picks) -> SpecMessage:
+    """Return a message without the steps that are not picked."""
+    steps = {**message.topic_class.steps}
+    for (fork, name), picked in picks.items():
+        others = {arc for arcs in fork.alternatives for arc in arcs}.difference(picked)
+        steps[fork.broker, name] = tuple(step for step in steps[fork.broker, name] if step.arc not in others)
+    return message._replace(topic_class=replace(message.topic_class, steps=steps))
+
+
+class CopyStates:
+    """The states of the copies of one message. Implements `momlint.model.formulas.systems.System`.
+
+    If the topic `grows` without limit, the states are incomplete. Raises `TooLarge`.
+    """
+
+    def __init__(self, message: SpecMessage, owners: NDArray[np.int64]) -> None:
+        self.states = [Copy.published_at(message.source)]
+        self.grows = False
+        numbers = {self.states[0]: 0}
+        # `heads` lists the successors of all states in order, and `firsts` the position at which each state's begin.
+        firsts: list[int] = []
+        heads: list[int] = []
+        for state, copy in enumerate(self.states):
+            successors = set()
+            for _, after in message.sends(copy):
+                if after.spot in message.topic_class.deep:
+                    self.grows = True
+                    continue
+                successors.add(numbers.setdefault(after, len(self.states)))
+                if len(numbers) > len(self.states):
+                    self.states.append(after)
+            firsts.append(len(heads))
+            heads += sorted(successors) or [state]
+            if len(self.states) > MAX_STATES or len(heads) > MAX_TRANSITIONS:
+                raise TooLarge
+        self.locations = owners[[copy.broker for copy in self.states]]
+        self._firsts, self._heads = np.array([*firsts, len(heads)]), np.array(heads)
+
+    def let_stay(self, may_stay: Sequence[bool]) -> None:
+        """Make some states their own successors."""
+        successors = [
+            sorted({*self.successors(state), state} if stays else {*self.successors(state)})
+            for state, stays in enumerate(may_stay)
+        ]
+        self._firsts, self._heads = np.cumsum([0, *map(len, successors)]), np.concatenate(successors)
+
+    def atom(self, atom: Atom) -> Truth:
+        """Evaluate a constant or a condition on `loc` in every state."""
+        if isinstance(atom, TruthValue):
+            return np.full(len(self.states), atom.value)
+        assert isinstance(atom, VariableIn)
+        return np.isin(self.locations, sorted(atom.values))
+
+    def successors(self, state: int) -> NDArray[np.int64]:
+        """Return the successors of a state in ascending order."""
+        return self._heads[self._firsts[state] : self._firsts[state + 1]]
+
+    def before(self, targets: Truth) -> Truth:
+        """Return the states with a successor in `targets`. Raises `TooLarge`."""
+        if self._heads.size * (targets.size // len(self.states)) > 32 * MAX_TRANSITIONS:
+            raise TooLarge
+        result: Truth = np.logical_or.reduceat(targets[self._heads], self._firsts[:-1])
+        return result
+
+
+class _OpenCopies(CopyStates):
+    """The copies of a message under all the ways that complete `picks`. `undecided` is the first open decision."""
+
+    def __init__(self, message: SpecMessage, owners: NDArray[np.int64], picks: _Picks) -> None:
+        super().__init__(message, owners)
+        self.undecided: _Decision | None = None
+        forks, numbers = message.net.forks.possible, {copy: state for state, copy in enumerate(self.states)}
+        #: The decisions of each state, as the successors under each outcome. The first has only one outcome.
+        self._decisions: list[list[list[list[int]]]] = []
+        for copy in self.states:
+            moves = [(step.arc, numbers[after]) for step, after in message.sends(copy) if after in numbers]
+            is_open = {arc: arc in forks and (forks[arc], copy.topic) not in picks for arc, _ in moves}
+            decisions = [[[after for arc, after in moves if not is_open[arc]]]]
+            for fork in dict.fromkeys(forks[arc] for arc in is_open if is_open[arc]):
+                self.undecided = self.undecided or (fork, copy.topic)
+                decisions.append([[after for arc, after in moves if arc in arcs] for arcs in _outcomes(fork)])
+            self._decisions.append(decisions)
+        # A copy may stay if each decision has an outcome without a successor.
+        self.let_stay([not any(map(all, decisions)) for decisions in self._decisions])
+
+    def satisfy(self, formula: Formula, *, is_ltl: bool) -> bool:
+        """Return whether a formula holds however the open decisions fall. It may hold although this returns False."""
+        if is_ltl:
+            return refute_ltl(self, formula) is None
+        certainly_true, _ = self._bounds(formula)
+        return bool(certainly_true[0])
+
+    def _bounds(self, formula: Formula) -> tuple[Truth, Truth]:
+        """Return the states in which a CTL formula is certainly true, and those in which it is certainly false."""
+        match formula:
+            case Not(operand):
+                true, false = self._bounds(operand)
+                return false, true
+            case BooleanOperation(operator, left, right):
+                return _joined(operator, self._bounds(left), self._bounds(right))
+            case TemporalOperation(operator, operand, left):
+                true, false = self._bounds(operand)
+                step, dual = (self._some, self._every) if operator[0] == "E" else (self._every, self._some)
+                everywhere, nowhere = np.ones_like(true), np.zeros_like(true)
+                if operator[1] == "X":
+                    return step(true), dual(false)
+                if operator[1] == "G":
+                    always = _fixpoint(everywhere, lambda states: true & step(states))
+                    return always, _fixpoint(nowhere, lambda states: false | dual(states))
+                holds, fails = (everywhere, nowhere) if left is None else self._bounds(left)
+                until = _fixpoint(nowhere, lambda states: true | (holds & step(states)))
+                return until, _fixpoint(everywhere, lambda states: false & (fails | dual(states)))
+        true = self.atom(formula)
+        return true, ~true
+
+    def _every(self, targets: Truth) -> Truth:
+        """Return the states whose successors are certainly all in `targets`."""
+        return ~self.before(~targets)
+
+    def _some(self, targets: Truth) -> Truth:
+        """Return the states that certainly have a successor in `targets`."""
+        forced = [
+            any(all(any(targets[after] for after in outcome) for outcome in decision) for decision in decisions)
+            for decisions in self._decisions
+        ]
+        result: Truth = np.array(forced) | self._every(targets)
+        return result
+
+
+def _joined(operator: str, left: tuple[Truth, Truth], right: tuple[Truth, Truth]) -> tuple[Truth, Truth]:
+    (left_true, left_false), (right_true, right_false) = left, right
+    if operator == "&":
+        return left_true & right_true, left_false | right_false
+    if operator == "|":
+        return left_true | right_true, left_false & right_false
+    if operator == "->":
+        return left_false | right_true, left_true & right_false
+    equal = (left_true & right_true) | (left_false & right_false)
+    different = (left_true & right_false) | (left_false & right_true)
+    return (different, equal) if operator == "xor" else (equal, different)
+
+
+def _fixpoint(states: Truth, step: Callable[[Truth], Truth]) -> Truth:
+    while not np.array_equal(following := step(states), states):
+        states = following
+    return states
 
 
 def valid_specs(topology: Topology) -> list[tuple[Spec, Formula]]:

@@ -1,0 +1,4 @@
+"""Finds the replicated queues, topics and streams that a required route needs, and that a failure makes unwritable.
+
+Read `search` first. `availability` decides one store, with the help of `momlint.prove.stores`.
+"""

@@ -1,16 +1,12 @@
 """Checks that the required messages find another path while stores on their route accept no writes.
 
-`store_trials` lists each failure scenario with the stores that it stops. This module removes the links that need those
-stores, and searches again. If a requirement then fails, a binary search finds the `Stopper` to blame.
+For example, a shovel reads a quorum queue. Once that queue loses its majority, the shovel stalls, although both of its
+brokers still run. The queue is a `Stopper`. Stores of one *kind* stop under the same failures.
 
-Builds the scenarios in which stores accept no writes, so that the links which depend on them forward nothing.
-
-For example, a shovel stalls when its quorum queue loses its majority, although both of its brokers still run.
-
-Finds the stores that can stop a link on a required route, and the failures in which they do.
-
-For example, a shovel reads a quorum queue. Once that queue loses its majority, the shovel forwards nothing, so the
-queue is a `Stopper`. Stores of one *kind* stop under the same failures. `store_detours` checks each `StoreTrial`.
+1. `Stoppers` collects the stores that can stop a link on a required route.
+2. `trials_of` lists each failure scenario with the stores that it stops.
+3. `Detours` removes the links that need those stores, and searches again. If a requirement then fails, a binary search
+   finds the store to blame.
 """
 
 from __future__ import annotations
@@ -50,19 +46,19 @@ from momlint.prove.bridged.failures.exemptions import RequiredPublishers
 from momlint.prove.bridged.failures.survival import Survival
 from momlint.prove.bridged.graph.arrivals import Follower, with_demand
 from momlint.prove.bridged.loops.search import Outcomes
-from momlint.prove.bridged.stores.routes import (
-    FlowUse,
-    RelayingClusters,
-    SharedFlows,
+from momlint.prove.bridged.stores.availability import (
+    HolderCounts,
+    MustSurvive,
     Situation,
+    StoppedStore,
     StoreAvailability,
-    passed_topics,
-    possible_steps,
+    StoreResult,
+    StoreViolation,
+    UnknownStore,
 )
+from momlint.prove.bridged.stores.routes import FlowUse, RelayingClusters, SharedFlows, passed_topics, possible_steps
 from momlint.prove.conclusions import Ledger
 from momlint.prove.stores.outages import MemberFailure, Outage, alike, choices, exactly, placement_of
-from momlint.rules.bridged.stores.clusters import StoppedStore, StoreFindings
-from momlint.rules.bridged.stores.remedies import HolderCounts
 
 #: The search blames at most this many settings. The ledger still gets every requirement that fails.
 MAX_BLAMED = 100
@@ -70,11 +66,165 @@ MAX_BLAMED = 100
 _MAX_BLAMED_CLUSTERS = 8
 
 
+class Detours:
+    """Runs the trials of one topology, and blames a store for each requirement that fails in one."""
+
+    def __init__(self, outcomes: Outcomes, ledger: Ledger, stoppers: Stoppers) -> None:
+        self._net, self._ledger, self._stoppers = outcomes.net, ledger, stoppers
+        self._routes = StalledRouteSearch(outcomes)
+        self._topics = {entry.topic.name: entry.topic for entry in self._routes.requirements if entry.subscribers}
+        self._blamed: set[Hashable] = set()
+
+    def run(self, trials: Iterable[StoreTrial], spread: TrialSpread | None) -> Iterator[StoreResult]:
+        """Check the trials. Raises `TooLarge` or `ReplayError`.
+
+        They are checked here until their speed shows that `spread` is worthwhile.
+        """
+        remaining, checked = iter(trials), 0
+        while batch := [*islice(remaining, MAX_FAILURES)]:
+            started = time.process_time()
+            previews: dict[int, StoreTrialResult] = {}
+            for number, trial in enumerate(batch):
+                if self._is_settled(trial):
+                    for stopper in trial.stopped:
+                        yield MustSurvive(stopper.held, self._stoppers.outages)
+                    continue
+                checked += 1
+                if checked > MAX_FAILURES:
+                    raise TooLarge
+                if spread is not None and number and not previews:
+                    seconds = (time.process_time() - started) / number * (len(batch) - number)
+                    results = with_timer_paused(partial(spread.trials, Previews(self._routes, batch[number:]), seconds))
+                    previews = dict(enumerate(results or (), number))
+                if (preview := previews.get(number)) is not None and preview.is_clean:
+                    self._routes.outcomes.queries.add(Queries(preview.asked, preview.confirmed, alike=preview.alike))
+                else:
+                    yield from self._check(trial)
+
+    def _is_settled(self, trial: StoreTrial) -> bool:
+        """Return whether a trial can add neither a finding nor a failed requirement."""
+        if trial.stopped[0].is_designed:
+            is_known = len(self._blamed) >= _MAX_BLAMED_CLUSTERS or self._blamed.issuperset(
+                map(_setting, trial.stopped)
+            )
+            return is_known and all(self._ledger.violates(stopper.key or "", "MOM504") for stopper in trial.stopped)
+        is_known = len(self._blamed) >= MAX_BLAMED or self._blamed.issuperset(map(_setting, trial.stopped))
+        return is_known and all(self._ledger.violates(key, "MOM504") for key in self._topics)
+
+    def _check(self, trial: StoreTrial) -> Iterator[StoreResult]:
+        """Run a trial, and blame one store for each setting that makes requirements fail in it."""
+        lost = partial(self._routes.lost, trial.scenario)
+        if not (at_risk := lost(trial.stopped)):
+            return
+        # A requirement that fails only with a store of unknown replication is unchecked, not violated.
+        certain = [stopper for stopper in trial.stopped if not stopper.unknown]
+        failing = at_risk if len(certain) == len(trial.stopped) else lost(certain, at_risk)
+        self._ledger.violate("MOM504", failing)
+        if doubted := at_risk - failing:
+            unsure = [stopper for stopper in trial.stopped if stopper.unknown]
+            stopper, _ = self._deciding(trial, [*certain, *unsure], doubted)
+            yield UnknownStore(stopper.held, stopper.unknown, [self._topics[key] for key in self._in_order(doubted)])
+        # Blame one setting, assume that it is corrected, and repeat while requirements still fail.
+        while failing and len(self._blamed) < MAX_BLAMED:
+            # Each entry has its own stores at declared clusters, so one entry is enough to find such a cluster.
+            examined = set(self._in_order(failing)[:1]) if certain[0].is_designed else failing
+            stopper, position = self._deciding(trial, certain, examined)
+            setting = _setting(stopper)
+            with_setting = [*certain[:position], *(other for other in certain if _setting(other) == setting)]
+            yield from self._blame(trial, stopper, lost(with_setting, failing))
+            self._blamed.add(setting)
+            certain = [other for other in certain if _setting(other) != setting]
+            failing = lost(certain, failing)
+
+    def _blame(self, trial: StoreTrial, stopper: Stopper, keys: set[str]) -> Iterator[StoreResult]:
+        """Blame a stopper for some requirements. At a declared cluster, each gets its own store of that kind."""
+        stop = self._stop(trial, stopper)
+        if not stopper.is_designed:
+            yield StoreViolation(stop, [self._topics[key] for key in self._in_order(keys)])
+            return
+        for other in trial.stopped:
+            if other.key is not None and other.key in keys and _setting(other) == _setting(stopper):
+                yield MustSurvive(other.held, self._stoppers.outages)
+                yield StoreViolation(stop._replace(held=other.held), [self._topics[other.key]])
+
+    def _deciding(self, trial: StoreTrial, stopped: Sequence[Stopper], keys: set[str]) -> tuple[Stopper, int]:
+        """Return the first of `stopped` at which one of `keys` fails, and its position, by binary search."""
+        holding, failing = 0, len(stopped)
+        while failing - holding > 1:
+            middle = (holding + failing) // 2
+            if self._routes.lost(trial.scenario, stopped[:middle], keys):
+                failing = middle
+            else:
+                holding = middle
+        return stopped[holding], holding
+
+    def _in_order(self, keys: set[str]) -> list[str]:
+        return [key for key in self._topics if key in keys]
+
+    def _stop(self, trial: StoreTrial, stopper: Stopper) -> StoppedStore:
+        """Describe a stopped store for its finding, with the failures inside and outside its cluster."""
+        scenario, topology = trial.scenario, self._net.topology
+        cluster_members = placement_of(topology.clusters[stopper.held.cluster], stopper.held.store).concerned
+        members = tuple(name for name in cluster_members if name in trial.members)
+        more = sorted(trial.members.difference(scenario.members, members))
+        groups = [
+            topology.groups[element.group]
+            for element in scenario.failed
+            if element.group is not None and (stopper.is_designed or {*element.members} & {*cluster_members})
+        ]
+        shown = {*members, *map(self._net.membership.spelling, members), *(group.name for group in groups)}
+        others = (name for name in (*scenario.names, *map(self._net.membership.spelling, more)) if name not in shown)
+        return StoppedStore(
+            stopper.held,
+            failure=MemberFailure(
+                members, tuple(group.name for group in groups), tuple(group.noun for group in groups)
+            ),
+            exposure=self._stoppers.exposure(stopper.held),
+            colour=scenario.colour,
+            link=topology.links[stopper.links[0]].id if stopper.links else "",
+            others=tuple(others),
+            flow=stopper.use.flow if stopper.use else None,
+        )
+
+
+class Stopper(NamedTuple):
+    """A store without which some `links` forward nothing, or else the `brokers` at their ends serve no client.
+
+    With a `key`, this applies only to the messages of that entry of ``topics``. `unknown` is as in
+    `StoreAvailability.unknown`.
+    """
+
+    held: ClusterStore
+    links: tuple[int, ...] = ()
+    brokers: tuple[int, ...] = ()
+    key: str | None = None
+    unknown: str = ""
+    #: The declared cluster that forwards nothing. It replaces `links`, because a failover can move links to it.
+    sender: int | None = None
+    #: The brokers that neither take nor forward the messages. They replace `links` for the same reason.
+    isolated: tuple[int, ...] = ()
+    #: The flow that copies nothing, because the store is one of its mirrors. It replaces `links` too.
+    use: FlowUse | None = None
+
+    @property
+    def is_designed(self) -> bool:
+        """Return whether it lies in a declared cluster, where each entry has its own stoppers."""
+        return self.sender is not None or self.use is not None
+
+
+class StoreTrial(NamedTuple):
+    """A scenario in which, with the failed `members`, some stores stop or may stop."""
+
+    scenario: Scenario
+    members: frozenset[str]
+    stopped: tuple[Stopper, ...]
+
+
 class StalledRouteSearch(Survival):
     """Finds the requirements that lose a route only because stores are stopped."""
 
     def __init__(self, outcomes: Outcomes) -> None:
-        super().__init__(outcomes, outcomes.pruner, DeliveryVerdict(outcomes.net), ())
+        super().__init__(outcomes, outcomes.pruner, DeliveryVerdict(outcomes.net))
         self.outcomes, self.timeout = outcomes, outcomes.timeout
 
     def lost(self, scenario: Scenario, stopped: Sequence[Stopper], keys: Collection[str] | None = None) -> set[str]:
@@ -159,39 +309,6 @@ class StoreTrialResult:
     alike: dict[int, bool] = field(default_factory=dict)
 
 
-class Stopper(NamedTuple):
-    """A store without which some `links` forward nothing, or else the `brokers` at their ends serve no client.
-
-    With a `key`, this applies only to the messages of that entry of ``topics``. `unknown` is as in
-    `StoreAvailability.unknown`.
-    """
-
-    held: ClusterStore
-    links: tuple[int, ...] = ()
-    brokers: tuple[int, ...] = ()
-    key: str | None = None
-    unknown: str = ""
-    #: The declared cluster that forwards nothing. It replaces `links`, because a failover can move links to it.
-    sender: int | None = None
-    #: The brokers that neither take nor forward the messages. They replace `links` for the same reason.
-    isolated: tuple[int, ...] = ()
-    #: The flow that copies nothing, because the store is one of its mirrors. It replaces `links` too.
-    use: FlowUse | None = None
-
-    @property
-    def is_designed(self) -> bool:
-        """Return whether it lies in a declared cluster, where each entry has its own stoppers."""
-        return self.sender is not None or self.use is not None
-
-
-class StoreTrial(NamedTuple):
-    """A scenario in which, with the failed `members`, some stores stop or may stop."""
-
-    scenario: Scenario
-    members: frozenset[str]
-    stopped: tuple[Stopper, ...]
-
-
 @dataclass(frozen=True, slots=True)
 class Previews:
     """Some trials that workers can check."""
@@ -217,127 +334,6 @@ class TrialSpread(Protocol):
     def trials(self, previews: Previews, seconds: float) -> Sequence[StoreTrialResult] | None:
         """Check trials that need about `seconds` in total. Return None to check them locally."""
         ...
-
-
-class Detours:
-    """Runs the trials of one topology, and blames a store for each requirement that fails in one."""
-
-    def __init__(self, outcomes: Outcomes, ledger: Ledger, findings: StoreFindings, stoppers: Stoppers) -> None:
-        self._net, self._ledger, self._findings, self._stoppers = outcomes.net, ledger, findings, stoppers
-        self._routes = StalledRouteSearch(outcomes)
-        self._topics = {entry.topic.name: entry.topic for entry in self._routes.requirements if entry.subscribers}
-        self._blamed: set[Hashable] = set()
-
-    def run(self, trials: Iterable[StoreTrial], spread: TrialSpread | None) -> None:
-        """Check the trials. Raises `TooLarge` or `ReplayError`.
-
-        They are checked here until their speed shows that `spread` is worthwhile.
-        """
-        remaining, checked = iter(trials), 0
-        while batch := [*islice(remaining, MAX_FAILURES)]:
-            started = time.process_time()
-            previews: dict[int, StoreTrialResult] = {}
-            for number, trial in enumerate(batch):
-                if self._is_settled(trial):
-                    for stopper in trial.stopped:
-                        self._findings.require(stopper.held, self._stoppers.outages)
-                    continue
-                checked += 1
-                if checked > MAX_FAILURES:
-                    raise TooLarge
-                if spread is not None and number and not previews:
-                    seconds = (time.process_time() - started) / number * (len(batch) - number)
-                    results = with_timer_paused(partial(spread.trials, Previews(self._routes, batch[number:]), seconds))
-                    previews = dict(enumerate(results or (), number))
-                if (preview := previews.get(number)) is not None and preview.is_clean:
-                    self._routes.outcomes.queries.add(Queries(preview.asked, preview.confirmed, alike=preview.alike))
-                else:
-                    self._check(trial)
-
-    def _is_settled(self, trial: StoreTrial) -> bool:
-        """Return whether a trial can add neither a finding nor a failed requirement."""
-        if trial.stopped[0].is_designed:
-            is_known = len(self._blamed) >= _MAX_BLAMED_CLUSTERS or self._blamed.issuperset(
-                map(_setting, trial.stopped)
-            )
-            return is_known and all(self._ledger.violates(stopper.key or "", "MOM504") for stopper in trial.stopped)
-        is_known = len(self._blamed) >= MAX_BLAMED or self._blamed.issuperset(map(_setting, trial.stopped))
-        return is_known and all(self._ledger.violates(key, "MOM504") for key in self._topics)
-
-    def _check(self, trial: StoreTrial) -> None:
-        """Run a trial, and report one store for each setting that makes requirements fail in it."""
-        lost = partial(self._routes.lost, trial.scenario)
-        if not (at_risk := lost(trial.stopped)):
-            return
-        # A requirement that fails only with a store of unknown replication is unchecked, not violated.
-        certain = [stopper for stopper in trial.stopped if not stopper.unknown]
-        failing = at_risk if len(certain) == len(trial.stopped) else lost(certain, at_risk)
-        self._ledger.violate("MOM504", failing)
-        if doubted := at_risk - failing:
-            unsure = [stopper for stopper in trial.stopped if stopper.unknown]
-            stopper, _ = self._deciding(trial, [*certain, *unsure], doubted)
-            self._findings.doubt(stopper.held, stopper.unknown, [self._topics[key] for key in self._in_order(doubted)])
-        # Blame one setting, assume that it is corrected, and repeat while requirements still fail.
-        while failing and len(self._blamed) < MAX_BLAMED:
-            # Each entry has its own stores at declared clusters, so one entry is enough to find such a cluster.
-            examined = set(self._in_order(failing)[:1]) if certain[0].is_designed else failing
-            stopper, position = self._deciding(trial, certain, examined)
-            setting = _setting(stopper)
-            with_setting = [*certain[:position], *(other for other in certain if _setting(other) == setting)]
-            self._blame(trial, stopper, lost(with_setting, failing))
-            self._blamed.add(setting)
-            certain = [other for other in certain if _setting(other) != setting]
-            failing = lost(certain, failing)
-
-    def _blame(self, trial: StoreTrial, stopper: Stopper, keys: set[str]) -> None:
-        """Report a stopper for some requirements. At a declared cluster, each gets its own store of that kind."""
-        stop = self._stop(trial, stopper)
-        if not stopper.is_designed:
-            self._findings.add(stop, [self._topics[key] for key in self._in_order(keys)])
-            return
-        for alike in trial.stopped:
-            if alike.key is not None and alike.key in keys and _setting(alike) == _setting(stopper):
-                self._findings.require(alike.held, self._stoppers.outages)
-                self._findings.add(stop._replace(held=alike.held), [self._topics[alike.key]])
-
-    def _deciding(self, trial: StoreTrial, stopped: Sequence[Stopper], keys: set[str]) -> tuple[Stopper, int]:
-        """Return the first of `stopped` at which one of `keys` fails, and its position, by binary search."""
-        holding, failing = 0, len(stopped)
-        while failing - holding > 1:
-            middle = (holding + failing) // 2
-            if self._routes.lost(trial.scenario, stopped[:middle], keys):
-                failing = middle
-            else:
-                holding = middle
-        return stopped[holding], holding
-
-    def _in_order(self, keys: set[str]) -> list[str]:
-        return [key for key in self._topics if key in keys]
-
-    def _stop(self, trial: StoreTrial, stopper: Stopper) -> StoppedStore:
-        """Describe a stopped store for its finding, with the failures inside and outside its cluster."""
-        scenario, topology = trial.scenario, self._net.topology
-        cluster_members = placement_of(topology.clusters[stopper.held.cluster], stopper.held.store).concerned
-        members = tuple(name for name in cluster_members if name in trial.members)
-        more = sorted(trial.members.difference(scenario.members, members))
-        groups = [
-            topology.groups[element.group]
-            for element in scenario.failed
-            if element.group is not None and (stopper.is_designed or {*element.members} & {*cluster_members})
-        ]
-        shown = {*members, *map(self._net.membership.spelling, members), *(group.name for group in groups)}
-        others = (name for name in (*scenario.names, *map(self._net.membership.spelling, more)) if name not in shown)
-        return StoppedStore(
-            stopper.held,
-            failure=MemberFailure(
-                members, tuple(group.name for group in groups), tuple(group.noun for group in groups)
-            ),
-            exposure=self._stoppers.exposure(stopper.held),
-            colour=scenario.colour,
-            link=topology.links[stopper.links[0]].id if stopper.links else "",
-            others=tuple(others),
-            flow=stopper.use.flow if stopper.use else None,
-        )
 
 
 def _setting(stopper: Stopper) -> Hashable:

@@ -1,4 +1,4 @@
-"""Decides which JetStream streams a design has, what each of them holds, and which of them each subscriber reads.
+"""Lays out the JetStream streams of a NATS design, and checks that its routes can reach them.
 
     links: [{between: [shop, hub], kind: leaf, durable: true, topics: [orders.paid]}]
     topics:
@@ -9,13 +9,8 @@ gives the origin ``ORDERS_hub``, which listens to ``orders.>``, and the source `
 ``orders.paid`` from it. A source asks for its messages through JetStream's API, which the filters of a link do not
 restrict. So it has filters of its own.
 
-The checks of ``max_outage`` and the plan both read these records. `stream_routes` finds the route behind each.
-
-Checks that the routes of a NATS design can reach their JetStream streams, in normal operation and after failures.
-
-The search for lost messages follows the direct path from a publisher to a subscriber. This module adds what that
-search does not see: a stream that is lost with its whole cluster, and a leg to a stream that lies off the path.
-`store_check` decides whether the streams of the working clusters keep enough replicas.
+`StreamLayout` says what each stream holds, and which of them each subscriber reads. The checks of ``max_outage`` and
+the plan both read it. `StreamCheck` follows the routes to their streams, in normal operation and after failures.
 """
 
 from __future__ import annotations
@@ -50,7 +45,8 @@ from momlint.model.topology.covering import covers as filter_covers
 from momlint.model.topology.nats_paths import Hop, common_subject, forwards_all
 from momlint.model.topology.resolved import Tolerate
 from momlint.model.topology.takeover import targets_of
-from momlint.prove.bridged.stores.routes import RouteEnds, RouteFinder, Situation
+from momlint.prove.bridged.stores.availability import Situation
+from momlint.prove.bridged.stores.routes import RouteEnds, RouteFinder
 from momlint.prove.stores.outages import exactly, outage_of, processes_of
 
 if TYPE_CHECKING:
@@ -59,111 +55,6 @@ if TYPE_CHECKING:
 
 #: A scenario costs far less here than in the search for lost messages.
 _MAX_SCENARIOS: Final = 40 * MAX_FAILURES
-
-
-@dataclass(eq=False, slots=True)
-class Stream:
-    """A stream at a `broker`, with messages of the origin at `home`. It is that origin if it has no `sources`."""
-
-    #: It is unique in the whole design, because the subject of an ack need not name a domain.
-    name: str
-    broker: int
-    home: int
-    stored: StoredSubject
-    #: The entry of ``topics`` that states its `replicas`.
-    entry: EntryStore
-    replicas: int
-    #: They all copy with different filters, which do not overlap.
-    sources: list[Source] = field(default_factory=list)
-
-    @property
-    def subject(self) -> str:
-        """Return the subject to which its origin listens."""
-        return self.stored.subject
-
-    @property
-    def filters(self) -> list[str]:
-        """Return the subjects that it holds."""
-        return [source.filter for source in self.sources] or [self.subject]
-
-    def sources_of(self, subject: str) -> Iterator[Source]:
-        """Yield the sources through which it gets a subject that it holds, from its own back to the origin."""
-        stream = self
-        while stream.sources:
-            source = next(source for source in stream.sources if filter_covers(source.filter, subject, "nats"))
-            yield source
-            stream = source.stream
-
-
-class Source(NamedTuple):
-    """An item of a stream's ``sources``. The messages of `stream` that match `filter` come over some `hops`."""
-
-    stream: Stream
-    filter: str
-    hops: Collection[Hop]
-    #: Whether it can copy in normal operation, and not only after a link has moved to its standby.
-    is_usual: bool
-
-
-class Reading(NamedTuple):
-    """A consumer that the subscribers of `subscription` at a `broker` need. Its deliveries come over some `hops`."""
-
-    broker: int
-    #: The part of their filter that the origin stores.
-    subscription: str
-    stream: Stream
-    filter: str
-    hops: Collection[Hop]
-    requirements: Sequence[Requirement]
-    #: The failure in which they read it, such as "`main` down". It is empty if they always do.
-    only_with: str = ""
-
-
-class Writing(NamedTuple):
-    """The publishers of a `filter` at a `broker`, whose origin acknowledges each message over some leaf links."""
-
-    broker: int
-    filter: str
-    stream: Stream
-    hops: Collection[Hop]
-
-
-class StoredRoute(NamedTuple):
-    """The `streams` that the messages of a `filter` pass in normal operation. The `subscriber` reads the last."""
-
-    requirement: Requirement
-    publisher: int
-    subscriber: int
-    filter: str
-    streams: Sequence[Stream]
-
-
-@dataclass(eq=False, slots=True)
-class _Copy:
-    """The messages of one origin at a broker. Partly overlapping filters need several `streams` there."""
-
-    held: HeldStream
-    upstream: _Copy | None
-    is_usual: bool = True
-    filters: dict[str, None] = field(default_factory=dict)
-    hops: dict[Hop, None] = field(default_factory=dict)
-    streams: list[Stream] = field(default_factory=list)
-
-    def stream_with(self, subject: str) -> Stream:
-        """Return the stream that holds all of a subject."""
-        if len(self.streams) == 1:
-            return self.streams[0]
-        return next(each for each in self.streams if any(filter_covers(own, subject, "nats") for own in each.filters))
-
-
-@dataclass(slots=True)
-class _Offer:
-    """What some subscribers could read from one `_Copy`."""
-
-    only_with: str
-    filters: dict[str, None] = field(default_factory=dict)
-    hops: dict[Hop, None] = field(default_factory=dict)
-    requirements: dict[str, Requirement] = field(default_factory=dict)
 
 
 class StreamLayout:
@@ -318,16 +209,16 @@ class StreamLayout:
         subscription = common_subject(subscribed, stored.subject) or stored.subject
         topics = common_subject(subscription, ends.filter) or subscription
         for publisher, subscriber in self._client_pairs(ends, routes, stored):
-            for chain in routes.of(entries, publisher, subscriber).chains[:1]:
-                stops = [*(held.broker for held in chain), subscriber]
+            for streams in routes.of(entries, publisher, subscriber).chains[:1]:
+                stops = [*(held.broker for held in streams), subscriber]
                 legs = [routes.working.path(*leg) for leg in pairwise(stops)]
                 if None in legs:
                     continue  # The subscriber is a standby, which the route reaches only after a link has moved.
                 hops = [hop for leg in legs for hop in leg or ()]
                 passes = all(forwards_all(self._topology.links[hop.link], subscription) for hop in hops)
                 wanted = subscription if passes else topics
-                copy = origin = self._origins[stored, chain[0].origin]
-                for held, leg in zip(chain[1:], legs, strict=False):
+                copy = origin = self._origins[stored, streams[0].origin]
+                for held, leg in zip(streams[1:], legs, strict=False):
                     new = _Copy(held, copy, is_usual=not only_with)
                     copy = self._copies.setdefault((copy, held.broker, held.entry.name), new)
                     copy.filters[wanted] = None
@@ -418,6 +309,111 @@ def layout_of(outcomes: Outcomes) -> StreamLayout:
     """Return the streams that the requirements of a design need. Raises `TooLarge`."""
     finder = RouteFinder(outcomes.net)
     return StreamLayout(finder, [*finder.ends(outcomes.listed.required)])
+
+
+@dataclass(eq=False, slots=True)
+class Stream:
+    """A stream at a `broker`, with messages of the origin at `home`. It is that origin if it has no `sources`."""
+
+    #: It is unique in the whole design, because the subject of an ack need not name a domain.
+    name: str
+    broker: int
+    home: int
+    stored: StoredSubject
+    #: The entry of ``topics`` that states its `replicas`.
+    entry: EntryStore
+    replicas: int
+    #: They all copy with different filters, which do not overlap.
+    sources: list[Source] = field(default_factory=list)
+
+    @property
+    def subject(self) -> str:
+        """Return the subject to which its origin listens."""
+        return self.stored.subject
+
+    @property
+    def filters(self) -> list[str]:
+        """Return the subjects that it holds."""
+        return [source.filter for source in self.sources] or [self.subject]
+
+    def sources_of(self, subject: str) -> Iterator[Source]:
+        """Yield the sources through which it gets a subject that it holds, from its own back to the origin."""
+        stream = self
+        while stream.sources:
+            source = next(source for source in stream.sources if filter_covers(source.filter, subject, "nats"))
+            yield source
+            stream = source.stream
+
+
+class Source(NamedTuple):
+    """An item of a stream's ``sources``. The messages of `stream` that match `filter` come over some `hops`."""
+
+    stream: Stream
+    filter: str
+    hops: Collection[Hop]
+    #: Whether it can copy in normal operation, and not only after a link has moved to its standby.
+    is_usual: bool
+
+
+class Reading(NamedTuple):
+    """A consumer that the subscribers of `subscription` at a `broker` need. Its deliveries come over some `hops`."""
+
+    broker: int
+    #: The part of their filter that the origin stores.
+    subscription: str
+    stream: Stream
+    filter: str
+    hops: Collection[Hop]
+    requirements: Sequence[Requirement]
+    #: The failure in which they read it, such as "`main` down". It is empty if they always do.
+    only_with: str = ""
+
+
+class Writing(NamedTuple):
+    """The publishers of a `filter` at a `broker`, whose origin acknowledges each message over some leaf links."""
+
+    broker: int
+    filter: str
+    stream: Stream
+    hops: Collection[Hop]
+
+
+class StoredRoute(NamedTuple):
+    """The `streams` that the messages of a `filter` pass in normal operation. The `subscriber` reads the last."""
+
+    requirement: Requirement
+    publisher: int
+    subscriber: int
+    filter: str
+    streams: Sequence[Stream]
+
+
+@dataclass(eq=False, slots=True)
+class _Copy:
+    """The messages of one origin at a broker. Partly overlapping filters need several `streams` there."""
+
+    held: HeldStream
+    upstream: _Copy | None
+    is_usual: bool = True
+    filters: dict[str, None] = field(default_factory=dict)
+    hops: dict[Hop, None] = field(default_factory=dict)
+    streams: list[Stream] = field(default_factory=list)
+
+    def stream_with(self, subject: str) -> Stream:
+        """Return the stream that holds all of a subject."""
+        if len(self.streams) == 1:
+            return self.streams[0]
+        return next(each for each in self.streams if any(filter_covers(own, subject, "nats") for own in each.filters))
+
+
+@dataclass(slots=True)
+class _Offer:
+    """What some subscribers could read from one `_Copy`."""
+
+    only_with: str
+    filters: dict[str, None] = field(default_factory=dict)
+    hops: dict[Hop, None] = field(default_factory=dict)
+    requirements: dict[str, Requirement] = field(default_factory=dict)
 
 
 def _replicas_at(cluster: Cluster | None, entry: EntryStore) -> int:
@@ -598,7 +594,12 @@ class ScenarioStreams:
 
 
 class StreamCheck:
-    """Follows a sample of the routes of some requirements through each failure that touches them."""
+    """Follows a sample of the routes of some requirements through each failure that touches them.
+
+    The search for lost messages follows the direct path from a publisher to a subscriber. This class adds what that
+    search does not see: a stream that is lost with its whole cluster, and a leg to a stream that lies off the path.
+    `StoreSearch` decides whether the streams of the working clusters keep enough replicas.
+    """
 
     def __init__(self, net: BridgedNetwork, requirements: Sequence[Requirement], required: RequiredStores) -> None:
         self._net = net

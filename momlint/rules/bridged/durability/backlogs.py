@@ -1,4 +1,4 @@
-"""Checks that the queues of the links hold the messages of ``max_outage``, for the stage `durability`.
+"""Checks that the queues of links and of absent subscribers hold the messages of ``max_outage``.
 
 Take an entry with ``rate: 10/s`` and ``max_outage: 1h``. A link on its route must hold 36,000 messages. A lower limit
 is an error (MOM820), and an unknown one leaves the entry unchecked. A design gets the needed limit as a setting.
@@ -6,16 +6,14 @@ is an error (MOM820), and an unknown one leaves the entry unchecked. A design ge
 `start_overflows` creates the object that adds up the backlogs. The search of the outages gives it each route that
 survives. `conclude_overflows` then reads the sums.
 
-Checks that a broker can keep the messages of a subscriber that is disconnected for ``max_outage``.
-
-With ``rate: 10/s`` and ``max_outage: 1h``, the subscriber's queue must hold 36,000 messages. The limit comes from:
+`check_absent_subscribers` needs the same 36,000 messages in the queue of a disconnected subscriber. Its limit is:
 
     the input is               the limit is                          if it is unknown
     the brokers' files         the one that they set                 the proof assumes enough room
     a design of a product      the one that the design states        the verdict lists the needed setting
     any other design           unknown                               the proof assumes enough room
 
-`storage.subscriber_backlogs` decides which subscribers this covers. The verdict lists the others as not covered.
+`subscriber_backlogs` decides which subscribers this covers. The verdict lists the others as not covered.
 """
 
 from __future__ import annotations

@@ -1,9 +1,6 @@
 """Builds the findings about ``max_outage``: the queue, what it must hold, its largest senders and the setting.
 
-Compares the backlog of each absent subscriber with the limits that the files give its broker.
-
-Broker files show the limits of a topic, a queue or a session, and how long Kafka keeps the offsets of a group. A design
-states a limit only as the ``backlog`` of a Mosquitto link, because that applies to all queues of the broker.
+`OverflowFindings` covers the queues of links, and `SubscriberLimits` those of absent subscribers.
 """
 
 from __future__ import annotations
@@ -290,7 +287,11 @@ class SubscriberLimit(NamedTuple):
 
 
 class SubscriberLimits:
-    """Looks up the limits of one topology."""
+    """Looks up the limits of one topology.
+
+    Broker files show the limits of a topic, a queue or a session, and how long Kafka keeps the offsets of a group. A
+    design states a limit only as the ``backlog`` of a Mosquitto link, because that applies to all queues of the broker.
+    """
 
     def __init__(self, queues: Queues, finder: RouteFinder) -> None:
         self._cluster_at = finder.cluster_at

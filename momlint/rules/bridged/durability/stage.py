@@ -14,8 +14,8 @@
 Four searches run in turn, each under its own time limit:
 
 1. `empty_standbys` asks whether a failover target holds the messages from before the failover.
-2. `losses_in_outages` takes down each link of a route. With ``max_outage``, `max_outage` also adds up the backlogs.
-3. If messages loop, `floods` finds the routes that share a bounded queue with them.
+2. `losses_in_outages` takes down each link of a route. With ``max_outage``, `backlogs` also adds up the backlogs.
+3. If messages loop, `flooded_entries` finds the routes that share a bounded queue with them.
 4. `losses_in_restarts` restarts the brokers that store the messages.
 """
 

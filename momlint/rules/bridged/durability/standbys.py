@@ -1,18 +1,7 @@
-"""Checks `durable` for the links that send their backlog of queued messages to a standby broker.
+"""Reports the messages that a failover to a standby broker loses or repeats.
 
-Such a link moves as soon as its connection is down, even if the first broker is up. A message that is published during
-the outage must therefore reach each subscriber from every standby. The subscriber's ``takeover`` target is not enough,
-because no subscriber leaves a broker that runs.
-
-A standby that the link may pick in normal operation needs no move, because the check of delivery covers every pick.
-
-Finds the links that receive old messages again after a failover.
-
-For example, a shop subscribes to prices at ``hub-a``, and at ``hub-b`` while the first hub is unreachable. It leaves a
-session at each hub, and both sessions keep queueing. After each move, the shop gets the prices that the other hub has
-already delivered. The search therefore connects such a link to all its addresses at once.
-
-Builds MOM820 for the results of `empty_standbys`. The standbys that need the same edit share a finding.
+MOM820 reports a failover target without the earlier messages, and a backlog that is stranded at a standby. The standbys
+that need the same edit share a finding. MOM804 notes a link that receives old messages again.
 """
 
 from __future__ import annotations
@@ -37,6 +26,22 @@ from momlint.rules.bridged.deliveries.undelivered import UnreadName, mirrored_na
 from momlint.rules.bridged.wording import within_limit
 
 _ADVICE = "let the subscribers discard repeats, and give their entry of `topics` the key `duplicates: allow`"
+
+
+def standby_findings(net: BridgedNetwork, copying: BridgedNetwork, standbys: Sequence[EmptyStandby]) -> Iterator[Draft]:
+    """Yield one finding for each fault. `copying` has only the links that can fill a standby."""
+    faults: dict[_Fault, list[EmptyStandby]] = defaultdict(list)
+    explained = set()
+    for standby in standbys:
+        requirement = standby.loss.requirement
+        target = standby.failover.target
+        if (requirement.label, target) in explained:
+            continue  # A filter has a loss for each class of its topics.
+        explained.add((requirement.label, target))
+        source = next(members_of(standby.loss.publishers))
+        unread = unread_name(copying, standby.loss, source)
+        faults[_Fault(source, target, unread, is_forbidden=target in requirement.topic.never)].append(standby)
+    return within_limit(net, faults, partial(_draft, net, copying, faults))
 
 
 def stranded_backlog_finding(net: BridgedNetwork, backlog: StrandedBacklog) -> Draft:
@@ -96,22 +101,6 @@ class _Edit(NamedTuple):
     place: Place
     label: str
     advice: str
-
-
-def standby_findings(net: BridgedNetwork, copying: BridgedNetwork, standbys: Sequence[EmptyStandby]) -> Iterator[Draft]:
-    """Yield one finding for each fault. `copying` has only the links that can fill a standby."""
-    faults: dict[_Fault, list[EmptyStandby]] = defaultdict(list)
-    explained = set()
-    for standby in standbys:
-        requirement = standby.loss.requirement
-        target = standby.failover.target
-        if (requirement.label, target) in explained:
-            continue  # A filter has a loss for each class of its topics.
-        explained.add((requirement.label, target))
-        source = next(members_of(standby.loss.publishers))
-        unread = unread_name(copying, standby.loss, source)
-        faults[_Fault(source, target, unread, is_forbidden=target in requirement.topic.never)].append(standby)
-    return within_limit(net, faults, partial(_draft, net, copying, faults))
 
 
 def _draft(

@@ -1,16 +1,11 @@
-"""MOM409: reports each broker that can fail together with all its ``takeover`` targets.
+"""Reports what goes wrong when clients move to their failover targets, or links to their standby addresses.
 
-Lists what a proof assumes about a link that one server runs for its whole cluster, such as a RabbitMQ shovel.
+    `failed_targets`   a broker can fail together with all its ``takeover`` targets (MOM409)
+    `Failovers`        a move or a picked address adds a loop or a duplicate (MOM801, MOM804, MOM807)
+    `standby_leaks`    the move of one connection violates ``never``, whatever failures are declared (MOM819)
 
-Warns if ``never`` is violated once one connection has moved to a standby address, whatever failures are declared.
-
-One topology with the arcs of many moves has every leak that any one of them causes. If it has a leak, each half of its
-moves is tried in turn.
-
-Reports the loops and duplicates that arise when links move to their standby addresses, or pick other brokers.
-
-A move connects a link to a standby broker. A pick is the broker that an address leads to, if it can lead to several.
-Removing a link creates no loop or duplicate, so only a scenario that puts a link to new use needs a search.
+`assumed_of_moving_links` lists what a proof assumes about a link that one server runs for its whole cluster, such as a
+RabbitMQ shovel.
 """
 
 from __future__ import annotations
@@ -44,6 +39,87 @@ from momlint.rules.failures import failed_with_targets, lost_client_findings
 
 #: The search of single moves ends once the topologies that it has searched have this many filters in total.
 _MAX_FILTERS = 100_000
+
+
+class Failovers:
+    """Reports the faults that are not yet `known`. `topology` is the index of the topology in its input."""
+
+    def __init__(self, outcomes: Outcomes, pruner: Pruner, known: Faults, topology: int) -> None:
+        self._outcomes = outcomes
+        self._net = outcomes.net
+        self.search = FailoverSearch(outcomes, pruner)
+        #: The faults that have a finding. Each search adds its own.
+        self.known = known
+        self._topology = topology
+        #: Whether `single_moves` has stopped at its limit.
+        self.has_skipped_moves = False
+
+    def faults(self, scenario: Scenario) -> list[Draft]:
+        """Return the MOM801, MOM804 and MOM807 findings of a scenario. Raises `TooLarge` or `ReplayError`."""
+        if not self.search.may_add_faults(scenario):
+            return []
+        advice = _Advice(self._net, scenario.changed, self._topology)
+        return [named(draft, scenario) for draft in self._new_faults(self.search.faults_of(scenario.net), advice)]
+
+    def normal_faults(self) -> list[Draft]:
+        """Search normal operation, and return its findings without a fix. Raises `ReplayError`."""
+        self._outcomes.find_faults()
+        return self._new_faults(self._outcomes, _Advice(self._net, {}, self._topology))
+
+    def picked_faults(self) -> Iterator[Draft]:
+        """Yield the MOM801, MOM804 and MOM807 findings under other picks. Raises `TooLarge` or `ReplayError`."""
+        for scenario in self.search.other_picks():
+            yield from self._faults_under_picks(scenario)
+
+    def picked_faults_after_failures(self, colours: Sequence[Scenario]) -> Iterator[Draft]:
+        """Like `picked_faults`, in the colours and the tolerated failures that move more than a pick can."""
+        for scenario in self.search.picks_after_failures(colours):
+            yield from (named(draft, scenario) for draft in self._faults_under_picks(scenario))
+
+    def _faults_under_picks(self, scenario: Scenario) -> list[Draft]:
+        after = self.search.faults_of(scenario.net)
+        return self._new_faults(after, _PickAdvice(after.net, self._topology))
+
+    def _new_faults(self, after: Outcomes, advice: _Advice | _PickAdvice) -> list[Draft]:
+        loops, self.known = findings.loops(after, advice, self.known)
+        duplicates, self.known = findings.duplicates(after, advice, self.known)
+        return [*loops, *duplicates]
+
+    def single_moves(self) -> list[Draft]:
+        """Return a warning for each loop that arises when one connection moves to a standby address."""
+        net = self._net
+        drafts: list[Draft] = []
+        harmless: set[Hashable] = set()
+        moves = (move for move in self._moves_to_search() if self.search.shape_of(move) not in harmless)
+        filter_count = max(1, sum(len(arc.entries) for arc in net.arcs))
+        for move in islice(moves, 1 + _MAX_FILTERS // filter_count):
+            after = self.search.faults_of(rewired(net, move))
+            loops, self.known = findings.loops(after, _Advice(net, move, self._topology), self.known)
+            drafts += (after_move(draft, net, move) for draft in loops)
+            if not loops:
+                harmless.add(self.search.shape_of(move))
+        self.has_skipped_moves |= next(moves, None) is not None
+        return drafts
+
+    def _moves_to_search(self) -> Iterator[dict[int, Arc]]:
+        """Yield the moves that may show a new loop. That of a looping connection may flood only a further entry.
+
+        A large topology tries one looping connection for each standby, because one mistake can make thousands loop.
+        """
+        net, tried = self._net, set()
+        entries = {need.requirement for need in (*net.wanted, *net.entry_subscribers)} - {None}
+        for move in suspect_moves(net):
+            number, arc = next(iter(move.items()))
+            _, standby = _describe_move(net, number, arc)
+            if arc.connection not in self.known.looping:
+                yield move
+            elif entries <= self.known.endless_entries:
+                continue
+            elif self._outcomes.reduction is not None and standby in tried:
+                self.has_skipped_moves = True
+            else:
+                tried.add(standby)
+                yield move
 
 
 def failed_targets(
@@ -184,87 +260,6 @@ def _describe_move(normal: BridgedNetwork, number: int, moved: Arc) -> tuple[str
     link = normal.topology.links[moved.link]
     standby = moved.head if moved.tail == normal.arcs[number].tail else moved.tail
     return link.connection or link.id, normal.names[standby]
-
-
-class Failovers:
-    """Reports the faults that are not yet `known`. `topology` is the index of the topology in its input."""
-
-    def __init__(self, outcomes: Outcomes, pruner: Pruner, known: Faults, topology: int) -> None:
-        self._outcomes = outcomes
-        self._net = outcomes.net
-        self.search = FailoverSearch(outcomes, pruner)
-        #: The faults that have a finding. Each search adds its own.
-        self.known = known
-        self._topology = topology
-        #: Whether `single_moves` has stopped at its limit.
-        self.has_skipped_moves = False
-
-    def faults(self, scenario: Scenario) -> list[Draft]:
-        """Return the MOM801, MOM804 and MOM807 findings of a scenario. Raises `TooLarge` or `ReplayError`."""
-        if not self.search.may_add_faults(scenario):
-            return []
-        advice = _Advice(self._net, scenario.changed, self._topology)
-        return [named(draft, scenario) for draft in self._new_faults(self.search.faults_of(scenario.net), advice)]
-
-    def normal_faults(self) -> list[Draft]:
-        """Search normal operation, and return its findings without a fix. Raises `ReplayError`."""
-        self._outcomes.find_faults()
-        return self._new_faults(self._outcomes, _Advice(self._net, {}, self._topology))
-
-    def picked_faults(self) -> Iterator[Draft]:
-        """Yield the MOM801, MOM804 and MOM807 findings under other picks. Raises `TooLarge` or `ReplayError`."""
-        for scenario in self.search.other_picks():
-            yield from self._faults_under_picks(scenario)
-
-    def picked_faults_after_failures(self, colours: Sequence[Scenario]) -> Iterator[Draft]:
-        """Like `picked_faults`, in the colours and the tolerated failures that move more than a pick can."""
-        for scenario in self.search.picks_after_failures(colours):
-            yield from (named(draft, scenario) for draft in self._faults_under_picks(scenario))
-
-    def _faults_under_picks(self, scenario: Scenario) -> list[Draft]:
-        after = self.search.faults_of(scenario.net)
-        return self._new_faults(after, _PickAdvice(after.net, self._topology))
-
-    def _new_faults(self, after: Outcomes, advice: _Advice | _PickAdvice) -> list[Draft]:
-        loops, self.known = findings.loops(after, advice, self.known)
-        duplicates, self.known = findings.duplicates(after, advice, self.known)
-        return [*loops, *duplicates]
-
-    def single_moves(self) -> list[Draft]:
-        """Return a warning for each loop that arises when one connection moves to a standby address."""
-        net = self._net
-        drafts: list[Draft] = []
-        harmless: set[Hashable] = set()
-        moves = (move for move in self._moves_to_search() if self.search.shape_of(move) not in harmless)
-        filter_count = max(1, sum(len(arc.entries) for arc in net.arcs))
-        for move in islice(moves, 1 + _MAX_FILTERS // filter_count):
-            after = self.search.faults_of(rewired(net, move))
-            loops, self.known = findings.loops(after, _Advice(net, move, self._topology), self.known)
-            drafts += (after_move(draft, net, move) for draft in loops)
-            if not loops:
-                harmless.add(self.search.shape_of(move))
-        self.has_skipped_moves |= next(moves, None) is not None
-        return drafts
-
-    def _moves_to_search(self) -> Iterator[dict[int, Arc]]:
-        """Yield the moves that may show a new loop. That of a looping connection may flood only a further entry.
-
-        A large topology tries one looping connection for each standby, because one mistake can make thousands loop.
-        """
-        net, tried = self._net, set()
-        entries = {need.requirement for need in (*net.wanted, *net.entry_subscribers)} - {None}
-        for move in suspect_moves(net):
-            number, arc = next(iter(move.items()))
-            _, standby = _describe_move(net, number, arc)
-            if arc.connection not in self.known.looping:
-                yield move
-            elif entries <= self.known.endless_entries:
-                continue
-            elif self._outcomes.reduction is not None and standby in tried:
-                self.has_skipped_moves = True
-            else:
-                tried.add(standby)
-                yield move
 
 
 def after_move(draft: Draft, net: BridgedNetwork, move: Mapping[int, Arc]) -> Draft:

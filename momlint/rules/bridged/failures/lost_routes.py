@@ -3,18 +3,8 @@
 One failure gets one finding, which names the first route and counts the others. A route that is already broken in
 normal operation has its own finding, so it does not count here, even if ``takeover`` has moved its ends.
 
-Builds the findings about a failure that stops a delivery: MOM501, MOM502 and MOM510.
-
-MOM501: notes the single points of failure that ``tolerate`` does not cover. This is advice, and decides no verdict.
-
-See `single_failures` for the method.
-
-Counts the required routes that each failure exempts, and reports a failure that leaves none (MOM503).
-
-If ``shop`` fails and nothing takes over its clients, the route from ``shop`` to ``hq`` has no messages to deliver. It
-is *exempt*, and the verdict counts it apart. If it is the only route, the scenario proves nothing.
-
-MOM205: reports the items of ``failures.unprotected`` that exempt no route.
+MOM501 notes the single points of failure that ``tolerate`` does not cover. It is advice, and decides no verdict. MOM205
+notes the items of ``failures.unprotected`` that exempt no route.
 """
 
 from __future__ import annotations

@@ -1,12 +1,7 @@
 """MOM816: withholds a proof if a cluster's files contradict what it assumes about the covered failures.
 
 For example, ``brokers: 1`` assumes that servers fail separately, but an affinity rule puts two on one machine.
-
-Checks the leaf clusters of NATS whose hub is a cluster too, in designs and in deployments.
-
-Before 2.10.23, such a hub can miss the messages of a leaf cluster in which a client also subscribes to their subject.
-A proof assumes a later release if none is stated. With an older one, it assumes that there is no such client. If the
-file declares one, MOM816 withholds the proof.
+`contradicted_clusters` finds such cases. `old_hubs` checks the leaf clusters of NATS whose hub is a cluster too.
 """
 
 from __future__ import annotations
@@ -157,7 +152,12 @@ class _Servers(NamedTuple):
 
 
 def old_hubs(context: BridgedContext, *, checks_routes: bool) -> Iterator[Conclusion]:
-    """Yield the condition of each such pair of clusters. With `checks_routes`, also yield what contradicts it."""
+    """Yield the condition of each such pair of clusters. With `checks_routes`, also yield what contradicts it.
+
+    Before 2.10.23, such a hub can miss the messages of a leaf cluster in which a client also subscribes to their
+    subject. A proof assumes a later release if none is stated. With an older one, it assumes that there is no such
+    client. If the file declares one, MOM816 withholds the proof.
+    """
     for leaf, hub in _pairs(context.topology):
         old = [release for release in hub.releases if not Version(release).at_least(*_REPAIRED_IN)]
         if old:

@@ -2,7 +2,10 @@
 
 There are three kinds: the named failure scenarios (colours), the combinations of failures that ``tolerate`` specifies,
 and the move of a single link to a standby address. `Survival` checks delivery, and `Failovers` finds new loops and
-duplicates. Workers may preview the colours and the tolerated failures in parallel (see `previews`).
+duplicates. Workers may preview the colours and the tolerated failures in parallel.
+
+A finding is reported only in the first scenario that has its cause. A worker knows only the causes that were reported
+when it started, so the caller drops the findings of a `ScenarioPreview` that an earlier scenario has reported since.
 """
 
 from __future__ import annotations
@@ -13,7 +16,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence, Set
 from dataclasses import replace
 from functools import partial
 from itertools import islice
-from typing import Protocol
+from typing import NamedTuple, Protocol
 
 from momlint.base.clock import limited, with_timer_paused
 from momlint.base.errors import ReplayError, TooLarge
@@ -22,7 +25,6 @@ from momlint.findings import Draft
 from momlint.findings.verdict import Property, Trusted
 from momlint.model.bridged.form import BridgedNetwork
 from momlint.model.bridged.limits import TIMED_OUT, is_at_limit
-from momlint.model.bridged.requirements import Requirement
 from momlint.model.bridged.scenarios import (
     MAX_FAILURES,
     FailureUnit,
@@ -35,19 +37,27 @@ from momlint.model.bridged.scenarios import (
 )
 from momlint.model.topology.membership import has_members_or_zones
 from momlint.model.topology.resolved import Tolerate
+from momlint.prove.bridged.confirm import Queries
 from momlint.prove.bridged.deliveries.violations import DeliveryVerdict
-from momlint.prove.bridged.failures.colours import Bases, FaultPreview, ScenarioPreview, counting_apart
+from momlint.prove.bridged.failures.colours import Bases, counting_apart
 from momlint.prove.bridged.failures.goals import ViolationGoal, Violations, violations_of
 from momlint.prove.bridged.failures.screening import ScreeningSpread, SuspectCriteria, are_cheaper_to_replay
 from momlint.prove.bridged.failures.single_failures import NormalDeliveries, Shortcuts
 from momlint.prove.bridged.failures.survival import Survival
-from momlint.prove.bridged.failures.suspects import LOSS_CODES, Suspects, TwinFailures, are_few
+from momlint.prove.bridged.failures.suspects import (
+    LOSS_CODES,
+    Suspects,
+    TwinFailures,
+    are_few,
+    only_exempts_leaf,
+    record_tolerated,
+)
 from momlint.prove.bridged.graph.known_faults import Faults
 from momlint.prove.bridged.loops.search import Outcomes
-from momlint.prove.bridged.reductions.regions import Pruner
 from momlint.prove.conclusions import ALL_ENTRIES, AllEntries, Ledger
 from momlint.rules.bridged.failures.failover import Failovers, standby_leaks
-from momlint.rules.bridged.failures.lost_routes import of_twins
+from momlint.rules.bridged.failures.lost_routes import of_twins, single_failure_findings
+from momlint.rules.bridged.failures.survival import SurvivalFindings
 
 #: The most tolerated failures in one job. A finding can make the later ones needless.
 _MAX_PREVIEWS = 128
@@ -94,8 +104,9 @@ class Failures:
         self._net = outcomes.net
         self._pruner = outcomes.pruner
         self._failovers = Failovers(outcomes, self._pruner, known, topology)
-        self._survival = Survival(outcomes, self._pruner, verdict, reported, ledger)
-        self._bases = Bases(outcomes, self.colours, self._survival, self._failovers)
+        self._survival = Survival(outcomes, self._pruner, verdict, ledger=ledger)
+        self._findings = SurvivalFindings(self._survival, reported)
+        self._bases = Bases(outcomes, self.colours, self._survival, self._failovers.search)
         #: The failures of the colours that were checked without disconnecting a route.
         self._decided: set[object] = set()
         #: The requirements that the search of the tolerated failures must decide.
@@ -141,9 +152,9 @@ class Failures:
 
     def preview(self, number: int, seconds: float) -> ScenarioPreview | None:
         """Check one of `pending` on a worker within `seconds`. Return None if the caller must check it."""
-        survival, failovers = self._survival, self._failovers
+        survival, failovers, findings = self._survival, self._failovers, self._findings
         # Save what the check changes and restore it afterwards, so that one preview does not affect the next.
-        causes, known, ledger, shared = survival.causes, failovers.known, survival.ledger, survival.shared
+        causes, known, ledger, shared = findings.causes, failovers.known, survival.ledger, survival.shared
         survival.ledger = Ledger()
         survival.undecided.clear()
         limits = self._outcomes.limits
@@ -152,7 +163,7 @@ class Failures:
             preview = limited(seconds, partial(self._preview, replace(self.pending[number])))
         except (TooLarge, ReplayError):
             preview = None  # The caller gets the same error, and reports it.
-        survival.causes, failovers.known, survival.ledger = causes, known, ledger
+        findings.causes, failovers.known, survival.ledger = causes, known, ledger
         has_timeout, self._outcomes.limits = self._outcomes.limits.timeouts > limits.timeouts, limits
         # The queries of a result that the scenarios share count once, so the caller must compute it too.
         return None if has_timeout or survival.undecided or survival.shared != shared else preview
@@ -160,17 +171,26 @@ class Failures:
     def _preview(self, scenario: Scenario) -> ScenarioPreview:
         survival, known = self._survival, self.known
         with counting_apart(self._outcomes) as queries:
-            drafts = self._bases.faults(scenario) if self._finds_faults else []
+            drafts = self._faults(scenario) if self._finds_faults else []
         faults = FaultPreview(drafts, known, self.known, queries)
-        causes, drafts, violations = survival.causes, [], Violations()
+        causes, drafts, violations = self._findings.causes, [], Violations()
         with counting_apart(self._outcomes) as queries:
             if scenario.colour is not None:
-                drafts = self._bases.in_colour(scenario)
+                drafts = self._findings.of_colour(self._bases.in_colour(scenario))
             else:
                 drafts, violations = self._replay(scenario)
         return ScenarioPreview(
-            faults, drafts, survival.causes - causes, survival.ledger, queries, survival.has_disconnected, violations
+            faults,
+            drafts,
+            self._findings.causes - causes,
+            survival.ledger,
+            queries,
+            survival.has_disconnected,
+            violations,
         )
+
+    def _faults(self, scenario: Scenario) -> list[Draft]:
+        return self._failovers.faults(scenario) if self._bases.needs_fault_search(scenario) else []
 
     def _add_faults(self, scenario: Scenario, preview: ScenarioPreview | None) -> None:
         """Add the loops and duplicates of a scenario to `drafts`. Take them from its preview if that is still valid."""
@@ -178,7 +198,7 @@ class Failures:
             return
         drafts = None if preview is None else preview.faults.drafts_given(self.known)
         if preview is None or drafts is None:
-            self.drafts += self._bases.faults(scenario)
+            self.drafts += self._faults(scenario)
             return
         found = preview.faults
         self.drafts += drafts
@@ -190,14 +210,16 @@ class Failures:
         self._outcomes.queries.add(preview.queries)
         self._survival.ledger.add(preview.ledger.states())
         self._survival.has_disconnected = preview.has_disconnected
-        return self._survival.still_new(preview.drafts, preview.causes)
+        return self._findings.still_new(preview.drafts, preview.causes)
 
     def _colour(self, subject: str, declared: Scenario, preview: ScenarioPreview | None) -> bool:
         """Check a colour for new loops, duplicates and lost messages. Raises `TooLarge` or `ReplayError`."""
         scenario = replace(declared)  # this copy caches the topology, which is then freed
         self._survival.undecided.clear()
         self._add_faults(scenario, preview)
-        self.drafts += self._bases.in_colour(scenario) if preview is None else self._adopt(preview)
+        self.drafts += (
+            self._findings.of_colour(self._bases.in_colour(scenario)) if preview is None else self._adopt(preview)
+        )
         if self._survival.undecided:
             self._leave_undecided(subject)
         elif not self._survival.has_disconnected:
@@ -212,7 +234,7 @@ class Failures:
     def _tolerated(self, spread: ColourSpread | None, fails_run: Callable[[Draft], bool]) -> bool:
         """Check the failures that ``tolerate`` covers. Like the other checks, return True when it finishes."""
         net, survival = self._net, self._survival
-        self.drafts += survival.count_tolerated(with_subscriptions=True)
+        self.drafts += self._findings.of_tolerance(survival.count_tolerated(with_subscriptions=True))
         survival.undecided.clear()
         if self._is_screened or (has_members_or_zones(net.topology) and next(changing_network(net), None) is None):
             return True
@@ -259,11 +281,14 @@ class Failures:
         survival = self._survival
         self._outcomes.cross_check.graph_alone(Property.FAULT_TOLERANCE)
         for scenario in changing_network(self._net):
-            if (drafts := shortcuts.findings(scenario)) is not None:
-                for draft in drafts:
-                    survival.ledger.violate(draft.code, draft.affected.topics if draft.affected else ())
+            if (result := shortcuts.after_tolerated(scenario)) is not None:
+                if result.lost is not None:
+                    survival.record_loss(result.lost.keys_in(self._net))
+                drafts = single_failure_findings(scenario, result)
             else:
-                drafts = survival.tolerating(scenario, survival.after_tolerated(scenario, survival.requirements))
+                drafts = self._findings.of_tolerated(
+                    scenario, survival.after_tolerated(scenario, survival.requirements)
+                )
             self.drafts += drafts
         if survival.undecided:
             self._leave_undecided(phrase("tolerance-check"))
@@ -308,7 +333,7 @@ class Failures:
             may_add_faults = has_parallels or scenario.moved.has_takeover or not movable.isdisjoint(scenario.down)
             if not ((may_add_faults and self._finds_faults) or can_lose(scenario)):
                 return False
-            if not scenario.units or scenario.units in self._decided or _is_leaf(scenario, self._pruner):
+            if not scenario.units or scenario.units in self._decided or only_exempts_leaf(scenario, self._pruner):
                 return False
             return not twins.try_to_skip(scenario)
 
@@ -415,7 +440,7 @@ class Failures:
         if not self._open_requirements:
             return [], Violations()
         verdict = survival.after_tolerated(scenario, self._open_requirements)
-        return survival.tolerating(scenario, verdict), violations_of(verdict)
+        return self._findings.of_tolerated(scenario, verdict), violations_of(verdict)
 
     def _check_suspect(
         self, scenario: Scenario, preview: ScenarioPreview | None, suspects: Suspects
@@ -431,7 +456,9 @@ class Failures:
         def is_settled(goal: ViolationGoal) -> bool:
             if goal.code in LOSS_CODES:
                 return False
-            return (goal.code, goal.subject, goal.key, None) in survival.causes or suspects.is_shown(goal, violations)
+            return (goal.code, goal.subject, goal.key, None) in self._findings.causes or suspects.is_shown(
+                goal, violations
+            )
 
         suspects.settle(is_settled)
         return drafts, violations
@@ -512,51 +539,30 @@ class _Reporting:
         return drafts
 
 
-def record_tolerated(
-    outcomes: Outcomes,
-    survival: Survival,
-    is_known: Callable[[Scenario], bool] | None = None,
-    spread: ScreeningSpread | None = None,
-) -> None:
-    """Record in the ledger which entries of ``topics`` the tolerated failures violate. This produces no findings.
+class FaultPreview(NamedTuple):
+    """The loops and duplicates of a scenario, with the faults that were known `before` and `after` the search."""
 
-    A requirement is skipped once it loses a message. `is_known` selects the failures that an earlier search with
-    findings has recorded. After such a search, a large topology is searched again only if a solver is available.
-    """
-    ledger = survival.ledger
-    limit = 0 if is_known and survival.prunes else MAX_FAILURES
+    drafts: list[Draft]
+    before: Faults
+    after: Faults
+    queries: Queries
 
-    def surviving() -> list[Requirement]:
-        of_entries = (requirement for requirement in survival.requirements if requirement.entry is not None)
-        return [requirement for requirement in of_entries if not ledger.violates(requirement.topic.name, "MOM502")]
-
-    def is_settled(goal: ViolationGoal) -> bool:
-        return ledger.violates(goal.key, "MOM502") or ledger.violates(goal.key, goal.code)
-
-    if not surviving():
-        return
-    suspects = Suspects(outcomes, SuspectCriteria(surviving(), survival.normal, with_cuts=False), spread)
-    relevant = (scenario for scenario in suspects if not _is_leaf(scenario, outcomes.pruner))
-    unknown = (scenario for scenario in relevant if is_known is None or not is_known(scenario))
-    for number, scenario in enumerate(unknown):
-        if number >= (MAX_FAILURES if suspects.is_deciding else limit):
-            keys = {requirement.topic.name for requirement in surviving()}
-            if suspects.open_keys is not ALL_ENTRIES:
-                keys &= suspects.open_keys
-            ledger.leave_undecided("the search ended before it had tried every tolerated failure", keys)
-            break
-        verdict = survival.after_tolerated(scenario, surviving())
-        suspects.confirm(scenario, violations_of(verdict), survival.undecided)
-        if not surviving():
-            break
-        suspects.settle(is_settled)
-    ledger.leave_undecided(phrase("search-too-large"), survival.undecided)
+    def drafts_given(self, known: Faults) -> list[Draft] | None:
+        """Return the findings if the `known` faults are reported, or None if these cover only a part of them."""
+        if not self.after.without(self.before).overlaps(known.without(self.before)):
+            return self.drafts
+        is_covered = not any(self.after.without(known))
+        return [] if is_covered or not self.drafts else None
 
 
-def _is_leaf(scenario: Scenario, pruner: Pruner) -> bool:
-    """Return whether a failed broker only exempts its own clients, so that a smaller scenario covers this one."""
-    brokers = (element.brokers for element in scenario.failed if element.kind == "broker")
-    return any(
-        all(broker in pruner.leaves and not scenario.moved.is_taken_over(broker) for broker in group)
-        for group in brokers
-    )
+class ScenarioPreview(NamedTuple):
+    """The results of a scenario. `drafts` are about delivery, and `causes` are those that they have added."""
+
+    faults: FaultPreview
+    drafts: list[Draft]
+    causes: frozenset[tuple[object, ...]]
+    ledger: Ledger
+    queries: Queries
+    has_disconnected: bool
+    #: What a tolerated failure violates, for the comparison with the solver.
+    violations: Violations

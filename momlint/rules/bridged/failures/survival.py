@@ -1,4 +1,11 @@
-"""X."""
+"""Words the deliveries that only a failure breaks, once for each cause.
+
+Suppose that a shop's link moves to ``hub-b`` in the colour ``red``, and that a filter there drops ``sales``. The
+finding is at that filter. The filter is its *cause*, and a later scenario with the same cause gets no second finding.
+
+The losses of a tolerated failure are reported at ``tolerate`` instead, because the user did not name that failure (see
+`lost_routes`).
+"""
 
 from __future__ import annotations
 

@@ -1,15 +1,7 @@
-"""Builds MOM504 for the clusters that a topology file declares: what fails, what remains, and what a write needs.
-
-The stores of one entry share a finding, and so do all stores that need the same edit.
-
-Reports the stores that stop accepting writes.
+"""Reports the stores of a cluster that stop accepting writes: what fails, what remains, and what a write needs.
 
 There is one MOM504 finding for each setting to change. MOM816 reports a store about which the input lacks a fact.
-
-Lists what the proof about a design's stores assumes of the clusters that will run it.
-
-The proof gives mirrored topics, internal topics and the queues of links the numbers of their entry.
-`momlint.analysers.bridged.plan` lists the settings that this needs.
+`StoreFindings` covers the clusters in brokers' files, and `DesignFindings` those that a topology file declares.
 """
 
 from __future__ import annotations
@@ -17,7 +9,6 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import NamedTuple
 
 from momlint.base.phrasing import counted, joined, listed, phrase, reworded
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
@@ -27,30 +18,38 @@ from momlint.model.bridged.requirements import Flow
 from momlint.model.bridged.stores import ClusterStore, RequiredStores
 from momlint.model.facts.designed_stores import CLUSTERING, WITHOUT_ENTRY
 from momlint.model.facts.stores import Cluster, Location, Store, replica_count, server_count
-from momlint.model.topology.resolved import Colour, Group, Topic, Topology
-from momlint.prove.conclusions import Ledger
-from momlint.prove.stores.outages import MemberFailure, Outage, placement_of
-from momlint.rules.bridged.stores.remedies import (
-    EntryRemedies,
-    ExposedCluster,
-    HolderCounts,
-    Remedy,
-    quorum_remedy,
-    remedy_for,
+from momlint.model.topology.resolved import Group, Topic, Topology
+from momlint.prove.bridged.stores.availability import (
+    MustSurvive,
+    StoppedStore,
+    StoreResult,
+    StoreViolation,
 )
+from momlint.prove.conclusions import Ledger
+from momlint.prove.stores.outages import Outage, placement_of
+from momlint.rules.bridged.stores.remedies import EntryRemedies, ExposedCluster, Remedy, quorum_remedy, remedy_for
 
 #: The number of requirements that a finding locates.
 MAX_RELATED = 5
 
 
 class StoreFindings:
-    """Collects the stores that stop, and those that cannot be checked. It fills the `ledger`."""
+    """Collects the stores that stop, and those that cannot be checked. The `ledger` gets the unchecked entries."""
 
     def __init__(self, net: BridgedNetwork, ledger: Ledger) -> None:
         self._topology, self._ledger = net.topology, ledger
         self._membership, self._stores = net.membership, RequiredStores(net)
         self._faults: dict[Location, StoreFault] = {}
         self._gaps: dict[tuple[int, str], Draft] = {}
+
+    def record(self, result: StoreResult) -> None:
+        """Record one result of a search."""
+        if isinstance(result, MustSurvive):
+            self.require(result.held, result.outages)
+        elif isinstance(result, StoreViolation):
+            self.add(result.stop, result.topics)
+        else:
+            self.doubt(result.held, result.why, result.topics)
 
     def require(self, held: ClusterStore, outages: Sequence[Outage]) -> None:
         """Record the outages that a store must survive. The remedy of a deployed store needs only its `exposure`."""
@@ -68,7 +67,6 @@ class StoreFindings:
             fault.stop = stop
         fault.stores.add((stop.held.cluster, store.node, store.name))
         fault.topics.update((topic.name, topic) for topic in topics)
-        self._ledger.violate("MOM504", (topic.name for topic in topics))
 
     def doubt(self, held: ClusterStore, why: str, topics: Collection[Topic]) -> None:
         """Record that some requirements need a store that cannot be checked. One store of a cluster gets a finding."""
@@ -129,7 +127,10 @@ class StoreFindings:
 
 
 class DesignFindings(StoreFindings):
-    """Collects the stores of a design that stop. A remedy needs all of them, so `drafts` chooses it."""
+    """Collects the stores of a design that stop. A remedy needs all of them, so `drafts` chooses it.
+
+    The stores of one entry share a finding, and so do all stores that need the same edit.
+    """
 
     def __init__(self, net: BridgedNetwork, ledger: Ledger) -> None:
         super().__init__(net, ledger)
@@ -146,7 +147,6 @@ class DesignFindings(StoreFindings):
     def add(self, stop: StoppedStore, topics: Collection[Topic]) -> None:
         """Record that some requirements fail because of a store."""
         self._stops[_owner(stop.held)].append((stop, topics))
-        self._ledger.violate("MOM504", (topic.name for topic in topics))
         if stop.flow is not None and stop.held.entry is not None:
             # The mirror's entry may belong to another service level. Its publishers' clusters must accept the advice.
             for number, cluster in enumerate(self._topology.clusters):
@@ -294,27 +294,6 @@ def _refusal(cluster: Cluster, store: Store) -> str:
     return phrase("store-refused", copies=copies, members=places)
 
 
-class StoppedStore(NamedTuple):
-    """A store that accepts no write after `failure`.
-
-    If the store is on the way, `link` is a link that then forwards nothing. `others` names the failures outside its
-    cluster. If it is the mirror of another entry, `flow` is the one that it stops.
-    """
-
-    held: ClusterStore
-    failure: MemberFailure
-    exposure: HolderCounts
-    colour: Colour | None = None
-    link: str = ""
-    others: tuple[str, ...] = ()
-    flow: Flow | None = None
-
-    @property
-    def needs_failure(self) -> bool:
-        """Return whether the store stops only after a failure, as opposed to never being writable."""
-        return bool(self.failure.members or self.others or self.colour)
-
-
 @dataclass
 class StoreFault:
     """The stores that one setting makes unavailable. `stop` is the example, and `remedy` covers them all."""
@@ -384,7 +363,11 @@ def _stop_message(stop: StoppedStore, cluster: Cluster) -> str:
 
 
 def assumed_of_stores(topology: Topology, stores: Mapping[int, Sequence[Store]]) -> Iterator[AssumedDetail]:
-    """Yield the assumptions about the required `stores` of each cluster, which has its index in the topology."""
+    """Yield the assumptions about the required `stores` of each cluster, which has its index in the topology.
+
+    The proof gives mirrored topics, internal topics and the queues of links the numbers of their entry. `momlint.plan`
+    lists the settings that this needs.
+    """
     linked = {topology.brokers[end].id for link in topology.links for end in (link.tail, link.head)}
     for number, of_cluster in sorted(stores.items()):
         cluster = topology.clusters[number]

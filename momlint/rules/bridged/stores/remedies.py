@@ -1,21 +1,15 @@
-"""Chooses the edit after which a store of a design survives its outages.
+"""Chooses the edit that keeps a replicated store writable, and the setting at which to make it.
 
-Each candidate is applied to the records and checked again, so the advice is known to be enough. An entry has one
-``replicas`` for all clusters, so a candidate must suit each cluster that holds its store.
+A store has a number of `copies`, and a write `needs` some of them. An edit adds copies, lowers the number that a write
+needs, adds members, or places them differently.
 
-Kafka acknowledges a record once ``min_insync_replicas`` replicas have it, so a failure that takes as many can lose it.
-A ``durable`` entry gets only numbers that avoid this. Other advice names the risk.
+    the store is                             the advice comes from
+    in brokers' files                        `remedy_for`
+    an entry's store in a design             `EntryRemedies`
+    the quorum of a design                   `quorum_remedy`
+    stopped by a machine, zone or drain      `domain_remedy`
 
-Chooses the change after which the stores of a cluster survive a failed machine, a failed zone or a drain.
-
-Each candidate is applied to the cluster's records and checked again, so the advice is known to be enough.
-
-Applies a change of members to a declared cluster and its outages, and words that change as advice.
-
-Chooses the change that keeps a replicated store writable, and the setting at which to make it.
-
-A store has a number of `copies`, and a write `needs` some of them. The change adds copies, lowers the number that a
-write needs, or adds members.
+The last three apply each candidate to the records and check it again, so their advice is known to be enough.
 """
 
 from __future__ import annotations
@@ -31,7 +25,6 @@ from momlint.model.facts.stores import (
     AffinityRule,
     Cluster,
     ClusterMember,
-    DisruptionBudget,
     Location,
     MemberTemplate,
     Placement,
@@ -41,6 +34,7 @@ from momlint.model.facts.stores import (
     majority,
 )
 from momlint.model.topology.resolution.racks import racks_like
+from momlint.prove.bridged.stores.availability import HolderCounts
 from momlint.prove.stores.domains import ASPECTS, ZONE_LABEL, DomainFailure, DomainOutage, judge_store
 from momlint.prove.stores.outages import Outage, RiskGroup, most_copies_lost, placement_of, stopping_failure
 
@@ -59,6 +53,14 @@ _NEXT_PLACE: Final = {1: "a second", 2: "a third"}
 
 #: With fewer copies for a write, an acknowledged message can be lost with one member.
 SAFE_NEEDS = 2
+
+
+def remedy_for(store: Store, exposure: HolderCounts, *, is_durable: bool = False) -> Remedy:
+    """Return the change after which a store survives its failures. Its copies and needs must be known."""
+    remedy = (_keeping_records(store, exposure) if is_durable else None) or _with_other_numbers(store, exposure)
+    if exposure.lacks_racks and store.racks is not None:
+        return remedy._replace(help=f"{store.racks.setting.help()}; otherwise, {remedy.help}")
+    return remedy
 
 
 class MemberChange(NamedTuple):
@@ -92,7 +94,13 @@ class _Plan(NamedTuple):
 
 
 class EntryRemedies:
-    """Finds the remedies for the entries of one topology. Many entries ask a cluster the same question."""
+    """Finds the remedies for the entries of one topology. Many entries ask a cluster the same question.
+
+    An entry has one ``replicas`` for all clusters, so a candidate must suit each cluster that holds its store.
+
+    Kafka acknowledges a record once ``min_insync_replicas`` replicas have it, so a failure that takes as many can lose
+    it. A ``durable`` entry gets only numbers that avoid this. Other advice names the risk.
+    """
 
     def __init__(self) -> None:
         self._changes: dict[Hashable, MemberChange | None] = {}
@@ -351,15 +359,6 @@ def domain_remedy(
     return DomainRemedy(location, label, help_)
 
 
-def endless_drains(placement: Placement) -> Iterator[tuple[DisruptionBudget, DisruptionBudget | None]]:
-    """Yield each budget that blocks an eviction, with the other budget that selects its pod if that is the cause."""
-    budgets = sorted(placement.budgets, key=lambda budget: not budget.is_generated)
-    for position, budget in enumerate(budgets):
-        other = next((earlier for earlier in budgets[:position] if {*earlier.members} & {*budget.members}), None)
-        if other is not None or (budget.members and budget.evictions <= 0):
-            yield budget, other
-
-
 def replicas_of(placement: Placement, members: Collection[str]) -> MemberTemplate:
     """Return the first pod template of some members."""
     return max(placement.templates, key=lambda template: not {*template.members}.isdisjoint(members))
@@ -595,23 +594,6 @@ def new_places(exposed: ExposedCluster, change: MemberChange, present: Sequence[
     return f" in {_NEXT_PLACE.get(used, 'another')} {noun}"
 
 
-class HolderCounts(NamedTuple):
-    """The number of a store's `holders`, and the most of them that can fail. The holders in one zone count as one.
-
-    `failed_if_grown` is the most that could fail if the cluster had many more holders.
-    """
-
-    holders: int
-    failed: int
-    failed_if_grown: int
-    #: Whether the store would survive if the members that fail together shared a rack.
-    lacks_racks: bool = False
-    #: Whether two groups that may each fail have all holders. No number of copies then keeps a majority.
-    has_two_groups: bool = False
-    #: What the product calls a holder.
-    noun: str = "broker"
-
-
 class Remedy(NamedTuple):
     """The advice at `location`. Of several remedies at one location, that with the highest `strength` covers all."""
 
@@ -629,14 +611,6 @@ def may_lose_acknowledged(needs: int) -> str:
 def no_safe_numbers(places: str) -> str:
     """Return the clause for a cluster that has too few `places`, such as ``zones``, for a ``durable`` topic."""
     return f"these {places} allow no numbers that keep both the topic writable and its acknowledged records"
-
-
-def remedy_for(store: Store, exposure: HolderCounts, *, is_durable: bool = False) -> Remedy:
-    """Return the change after which a store survives its failures. Its copies and needs must be known."""
-    remedy = (_keeping_records(store, exposure) if is_durable else None) or _with_other_numbers(store, exposure)
-    if exposure.lacks_racks and store.racks is not None:
-        return remedy._replace(help=f"{store.racks.setting.help()}; otherwise, {remedy.help}")
-    return remedy
 
 
 def _keeping_records(store: Store, exposure: HolderCounts) -> Remedy | None:

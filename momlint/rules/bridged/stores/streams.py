@@ -2,11 +2,6 @@
 
 MOM504 reports a stream that is lost or out of reach, and MOM820 a ``durable`` entry whose publishers need a link.
 MOM816 reports a shape for which the file does not decide the streams.
-
-Chooses the advice for a JetStream stream that is lost with its cluster, or that its clients cannot reach.
-
-Only one stream of a supercluster may listen to a subject, so no advice asks for a second. The stream moves to a cluster
-that survives, or the subject is divided into one for each region.
 """
 
 from __future__ import annotations
@@ -273,7 +268,11 @@ def _failed(scenario: Scenario) -> dict[str, str]:
 
 
 class StreamRemedies:
-    """Finds the advice for the streams of one service level."""
+    """Finds the advice for the streams of one service level.
+
+    Only one stream of a supercluster may listen to a subject, so no advice asks for a second. The stream moves to a
+    cluster that survives, or the subject is divided into one for each region.
+    """
 
     def __init__(self, net: BridgedNetwork) -> None:
         self._net = net

@@ -85,7 +85,7 @@ def undelivered_keys(scenario: Scenario) -> set[str]:
 def test_indexed_classes_and_shared_failures_agree_with_the_walker(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(single_failures, "SHARE_FROM", 0)
     # Advise on every entry and every failure.
-    monkeypatch.setattr(lost_routes, "_advised", lambda outcomes: outcomes.listed.required)
+    monkeypatch.setattr(single_failures, "_advised", lambda outcomes: outcomes.listed.required)
     monkeypatch.setattr(lost_routes, "may_fail", lambda *_: False)
     monkeypatch.setattr(obstacles, "MAX_COPIES", 50)
     applied = Counter[str]()
