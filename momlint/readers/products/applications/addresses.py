@@ -1,6 +1,6 @@
-"""Finds the addresses that a client cannot parse. Their clients stay, with an unknown address.
+"""Recognises the settings that hold the address of a broker, and finds the addresses that a client cannot parse.
 
-Recognises the settings that hold the address of a broker.
+A client with such a faulty address stays in the deployment, with an unknown address.
 """
 
 from __future__ import annotations
@@ -46,6 +46,31 @@ _ANY_SCHEME: Final = re.compile(r"\b\w+://(?=[^,/]+:[0-9]+(?:,|$))")
 #: ActiveMQ's ``failover:(tcp://a,tcp://b)?options``, or the same list of Artemis without the prefix.
 _FAILOVER: Final = re.compile(r"(?:failover:(?://)?)?\((.*)\)(?:\?.*)?|failover:(?://)?(.*)")
 _NO_HOST: Final = re.compile(r"true|false|yes|no|on|off|none|null|[0-9]+")
+
+
+def endpoint_of(setting: ClientSetting) -> AddressSetting | None:
+    """Return the addresses in a setting, or None if it is not an address."""
+    table, key, text = key_table(), setting.key, setting.text
+    is_other_service = key.protocol is not None and not table.words["other_services"].isdisjoint(key.details)
+    if key.role != "bootstrap" and (is_other_service or not table.words["links"].isdisjoint(key.details)):
+        return None
+    protocol = key.protocol if key.role in ("bootstrap", "host", "address") else None
+    if protocol is None and "://" not in text:
+        if not text.partition(":")[0].partition(".")[0].endswith(table.kafka_services):
+            return None
+        protocol = "kafka"
+    servers = read_servers(text, protocol)
+    if servers is None and key.role == "bootstrap":
+        servers = read_servers(_ANY_SCHEME.sub("", text), protocol)
+    if servers is None:
+        return None
+    if key.role not in ("bootstrap", "host") and not all(server.is_url or server.address.port for server in servers):
+        return None
+    if servers:
+        return AddressSetting(setting, servers[0].scheme.protocol, servers)
+    scheme = table.schemes.get(text.partition("://")[0].lower())
+    protocol = scheme.protocol if scheme else protocol
+    return None if protocol is None else AddressSetting(setting, protocol, ())
 
 
 def with_checked_values(collected: ContainerSettings) -> ContainerSettings:
@@ -134,31 +159,6 @@ class AddressSetting(NamedTuple):
     setting: ClientSetting
     protocol: ClientProtocol
     servers: tuple[ServerAddress, ...]
-
-
-def endpoint_of(setting: ClientSetting) -> AddressSetting | None:
-    """Return the addresses in a setting, or None if it is not an address."""
-    table, key, text = key_table(), setting.key, setting.text
-    is_other_service = key.protocol is not None and not table.words["other_services"].isdisjoint(key.details)
-    if key.role != "bootstrap" and (is_other_service or not table.words["links"].isdisjoint(key.details)):
-        return None
-    protocol = key.protocol if key.role in ("bootstrap", "host", "address") else None
-    if protocol is None and "://" not in text:
-        if not text.partition(":")[0].partition(".")[0].endswith(table.kafka_services):
-            return None
-        protocol = "kafka"
-    servers = read_servers(text, protocol)
-    if servers is None and key.role == "bootstrap":
-        servers = read_servers(_ANY_SCHEME.sub("", text), protocol)
-    if servers is None:
-        return None
-    if key.role not in ("bootstrap", "host") and not all(server.is_url or server.address.port for server in servers):
-        return None
-    if servers:
-        return AddressSetting(setting, servers[0].scheme.protocol, servers)
-    scheme = table.schemes.get(text.partition("://")[0].lower())
-    protocol = scheme.protocol if scheme else protocol
-    return None if protocol is None else AddressSetting(setting, protocol, ())
 
 
 def read_servers(text: str, protocol: ClientProtocol | None) -> tuple[ServerAddress, ...] | None:

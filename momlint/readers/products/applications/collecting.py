@@ -1,8 +1,7 @@
 """Collects the effective settings of a container from its variables, its flags and its files.
 
-Most containers have only variables, so the other readers load when they are needed.
-
-Reads the flags of a command as settings: ``--key=value``, ``--key value``, ``-key value`` and ``-Dkey=value``.
+A flag has the form ``--key=value``, ``--key value``, ``-key value`` or ``-Dkey=value``. Most containers have no
+settings file, so the readers of files load when they are needed.
 """
 
 from __future__ import annotations

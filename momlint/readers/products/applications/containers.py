@@ -1,12 +1,10 @@
-"""Decides which brokers a container uses, and which of its topics, queues and groups belong to each.
+"""Decides which brokers a container uses, and which of its topics, queues, groups and options belong to each.
 
 `usages_of` is the entry point. A `dialling` is a `ClientConnection`: an address with its login and TLS setting.
 
-Finds the topics, groups, queues and exchanges in the settings of a client.
-
-Finds the client id, and the options that decide durability, in the settings of a client.
-
-An option counts only under a general key. ``MQTT_PUBLISH_QOS`` is one, but ``MQTT_WILL_QOS`` is about other messages.
+`names_in` finds the topics, groups, queues and exchanges in the settings. `client_id_in` finds the client id, and
+`options_in` the options that decide durability. An option counts only under a general key. ``MQTT_PUBLISH_QOS`` is one,
+but ``MQTT_WILL_QOS`` is about other messages.
 """
 
 from __future__ import annotations
@@ -65,48 +63,6 @@ _MAX_WORDS: Final = 3
 _IDEMPOTENCE: Final = ("enable", "idempotence")
 
 
-class UsedName(NamedTuple):
-    """A topic, group, queue or exchange that a client uses. `name` is None if it is unknown or a pattern."""
-
-    kind: NameKind
-    name: str | None
-    at: Sourced
-    direction: Direction = ""
-
-
-class OptionValues(NamedTuple):
-    """Some values of an option. If they lose messages, the clause `reason` says how."""
-
-    option: str
-    values: tuple[str, ...]
-    reason: str = ""
-    advice: str = ""
-    needs_replicas: bool = False
-
-
-class StatedOption(NamedTuple):
-    """The setting that decides an option in one direction, and the effect of its value."""
-
-    values: OptionValues
-    direction: str
-    at: Sourced
-
-
-class BrokerUsage(NamedTuple):
-    """What a client does at one broker. `reading` converts its source locations to make a `ClientSession`."""
-
-    dialling: ClientConnection
-    names: Sequence[UsedName] = ()
-    secrets: Sequence[str] = ()
-    #: Whether an unknown address may stand for the deployment's only broker.
-    implies_broker: bool = False
-    options: Sequence[StatedOption] = ()
-    client_id: Sourced | None = None
-    transaction: ClientSetting | None = None
-    #: A setting that the client library refuses because of another one.
-    conflict: RefusedSetting | None = None
-
-
 def usages_of(
     settings: Sequence[ClientSetting], secrets: Sequence[str], brokers: Sequence[NearbyBroker], hosts: Collection[str]
 ) -> list[BrokerUsage]:
@@ -155,6 +111,48 @@ def usages_of(
                     usage = usage._replace(conflict=producer_conflict(usable, only_reads=only_reads))
             usages.append(usage)
     return usages
+
+
+class UsedName(NamedTuple):
+    """A topic, group, queue or exchange that a client uses. `name` is None if it is unknown or a pattern."""
+
+    kind: NameKind
+    name: str | None
+    at: Sourced
+    direction: Direction = ""
+
+
+class OptionValues(NamedTuple):
+    """Some values of an option. If they lose messages, the clause `reason` says how."""
+
+    option: str
+    values: tuple[str, ...]
+    reason: str = ""
+    advice: str = ""
+    needs_replicas: bool = False
+
+
+class StatedOption(NamedTuple):
+    """The setting that decides an option in one direction, and the effect of its value."""
+
+    values: OptionValues
+    direction: str
+    at: Sourced
+
+
+class BrokerUsage(NamedTuple):
+    """What a client does at one broker. `reading` converts its source locations to make a `ClientSession`."""
+
+    dialling: ClientConnection
+    names: Sequence[UsedName] = ()
+    secrets: Sequence[str] = ()
+    #: Whether an unknown address may stand for the deployment's only broker.
+    implies_broker: bool = False
+    options: Sequence[StatedOption] = ()
+    client_id: Sourced | None = None
+    transaction: ClientSetting | None = None
+    #: A setting that the client library refuses because of another one.
+    conflict: RefusedSetting | None = None
 
 
 def _endpoints(

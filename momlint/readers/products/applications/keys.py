@@ -1,9 +1,8 @@
 """Finds the role of a setting's key, and decides whether two keys describe the same connection.
 
 In ``ORDERS_KAFKA_CONSUMER_TOPIC``, the *ending* ``topic`` gives the role, and the *marker* ``kafka`` names the
-protocol. The words before the ending are the *scope*. ``keys.toml`` lists the endings and the markers.
-
-Loads ``keys.toml``, which lists the words and URL schemes that identify the settings of a broker's client.
+protocol. The words before the ending are the *scope*. ``keys.toml`` lists the endings and the markers. It also lists
+the URL schemes, and `key_table` loads it.
 """
 
 from __future__ import annotations
@@ -21,6 +20,33 @@ _WORD: Final = re.compile(r"[A-Z0-9]+(?![a-z])|[A-Z]?[a-z0-9]+")
 #: Only Kafka has these settings, so their keys need no marker.
 _KAFKA_ROLES: Final = ("bootstrap", "security_protocol", "jaas", "guarantee")
 _DIRECTIONS: Final[tuple[Direction, ...]] = ("reads", "writes")
+
+
+@lru_cache(maxsize=4096)
+def read_key(name: str) -> SettingKey:
+    """Classify a variable's name, or the keys that lead to a value, joined by dots."""
+    table = key_table()
+    words = words_of(name)
+    for pattern, (role, direction) in table.name_keys.items():
+        if len(words) > 3 and pattern.startswith(words[0]) and re.fullmatch(pattern, ".".join(words)):
+            return SettingKey(words, role, words[:-1], table.markers.get(words[1]), (), direction=direction)
+    is_partial = bool(words) and words[-1] in table.words["partial"]
+    role, scope = _ending(words)
+    if is_partial and not role:
+        role, scope = _ending(words[:-1])
+    else:
+        is_partial = False
+    if not any(role in kinds for kinds in table.names.values()):
+        # Only the name of a topic, queue or the like can be partial.
+        if is_partial:
+            role, is_partial = "", False
+    elif scope and scope[-1] in table.words["partial"]:
+        is_partial = True
+    last = max((index for index, word in enumerate(scope) if word in table.markers), default=-1)
+    protocol = table.markers[scope[last]] if last >= 0 else None
+    if role in _KAFKA_ROLES or (protocol is None and not table.words["kafka_login"].isdisjoint(words)):
+        protocol = "kafka"
+    return SettingKey(words, role, scope, protocol, details=scope[last + 1 :], is_partial=is_partial)
 
 
 class SettingKey(NamedTuple):
@@ -54,33 +80,6 @@ def words_of(name: str) -> tuple[str, ...]:
         else:
             words.append(word)
     return tuple(words)
-
-
-@lru_cache(maxsize=4096)
-def read_key(name: str) -> SettingKey:
-    """Classify a variable's name, or the keys that lead to a value, joined by dots."""
-    table = key_table()
-    words = words_of(name)
-    for pattern, (role, direction) in table.name_keys.items():
-        if len(words) > 3 and pattern.startswith(words[0]) and re.fullmatch(pattern, ".".join(words)):
-            return SettingKey(words, role, words[:-1], table.markers.get(words[1]), (), direction=direction)
-    is_partial = bool(words) and words[-1] in table.words["partial"]
-    role, scope = _ending(words)
-    if is_partial and not role:
-        role, scope = _ending(words[:-1])
-    else:
-        is_partial = False
-    if not any(role in kinds for kinds in table.names.values()):
-        # Only the name of a topic, queue or the like can be partial.
-        if is_partial:
-            role, is_partial = "", False
-    elif scope and scope[-1] in table.words["partial"]:
-        is_partial = True
-    last = max((index for index, word in enumerate(scope) if word in table.markers), default=-1)
-    protocol = table.markers[scope[last]] if last >= 0 else None
-    if role in _KAFKA_ROLES or (protocol is None and not table.words["kafka_login"].isdisjoint(words)):
-        protocol = "kafka"
-    return SettingKey(words, role, scope, protocol, details=scope[last + 1 :], is_partial=is_partial)
 
 
 def connection_name(key: SettingKey) -> tuple[str, ...]:

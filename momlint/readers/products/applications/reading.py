@@ -1,6 +1,6 @@
 """Turns the containers and the scalers of a project into applications.
 
-Marks the passwords and tokens of a client, so that excerpts hide those that no pattern recognises.
+It also marks the passwords and tokens of each client, so that excerpts hide those that no pattern recognises.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
-"""Fills ``${NAME}`` and ``${name:default}`` in the settings of a client.
+"""Defines the settings of a client, whether they come from a variable, a flag or a file.
 
-Defines one setting of a client, whether it comes from a variable, a flag or a file.
+`References` fills ``${NAME}`` and ``${name:default}`` in their values.
 """
 
 from __future__ import annotations

@@ -1,6 +1,7 @@
-"""Finds the faults of several links in a row: cycles of dead-letter queues, and second hops between buses.
+"""Finds the faults of several links in a row.
 
-Finds the faults of the links from functions: failure targets that get nothing, and cycles of destinations.
+`chain_problems` finds cycles of dead-letter queues, and second hops between buses. `destination_problems` starts at
+functions: it finds failure targets that get nothing, and cycles of destinations.
 """
 
 from __future__ import annotations
@@ -33,6 +34,15 @@ def chain_problems(link: AwsLink, graph: LinkGraph) -> Iterator[Problem]:
     for before in previous_links:
         if is_second_hop(before, link) and not graph.judgements[before].is_refused:
             yield from _second_hop(before, link)
+
+
+def destination_problems(link: AwsLink, graph: LinkGraph) -> Iterator[Problem]:
+    """Yield the faults of a link from a function to a destination or dead-letter target."""
+    if link.source.kind != "function":
+        return
+    if link.is_dead_letter:
+        yield from _unused_failure_target(link, graph)
+    yield from _cycle_problems(link, graph)
 
 
 def _redrive_cycle(link: AwsLink, graph: LinkGraph) -> Iterator[Problem]:
@@ -80,15 +90,6 @@ def _if_all_exist(problem: Problem, link: AwsLink, chain: Iterable[AwsLink]) -> 
         return problem
     why = phrase("aws-if-exists", doubt=link.doubt or min(doubts), fault=problem.message)
     return link_gap(link, why, problem.related)
-
-
-def destination_problems(link: AwsLink, graph: LinkGraph) -> Iterator[Problem]:
-    """Yield the faults of a link from a function to a destination or dead-letter target."""
-    if link.source.kind != "function":
-        return
-    if link.is_dead_letter:
-        yield from _unused_failure_target(link, graph)
-    yield from _cycle_problems(link, graph)
 
 
 def _unused_failure_target(link: AwsLink, graph: LinkGraph) -> Iterator[Problem]:

@@ -1,10 +1,8 @@
 """Finds the filters that no message can reach and match.
 
-Decides whether any link into a topic or bus can bring a message that passes a given filter.
-
-A query for each pair of filters would be slow on a bus with many rules. The incoming links are therefore indexed by the
-prefixes that their filters require of envelope fields such as ``source``. Only links with compatible prefixes are
-queried.
+`Publishers` decides whether any link into a topic or bus can bring a message that passes a given filter. A query for
+each pair of filters would be slow on a bus with many rules. The incoming links are therefore indexed by the prefixes
+that their filters require of envelope fields such as ``source``. Only links with compatible prefixes are queried.
 """
 
 from __future__ import annotations

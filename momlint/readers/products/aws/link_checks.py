@@ -2,10 +2,8 @@
 
 A link that may not exist is checked as if it exists. Only its `start` condition depends on the unknown value.
 
-Decides what the grants of a deployment prove about a target that is declared elsewhere.
-
-A queue or topic has one policy, so a policy here can admit or refuse. The grants of a function, bus or role add up, so
-one here can admit, but its absence proves nothing.
+The target may be declared in another deployment. A queue or topic has one policy, so a policy here can admit or refuse.
+The grants of a function, bus or role add up, so one here can admit, but its absence proves nothing.
 """
 
 from __future__ import annotations
@@ -23,6 +21,13 @@ from momlint.readers.products.aws.losses.assessment import Assessment
 from momlint.readers.products.aws.model import AwsLink, AwsStack, Entity
 from momlint.readers.products.aws.permissions import ACTIONS, Check, checks_of, has_policy, is_poll, role_of
 from momlint.source.values import Scalar
+
+
+def judge(link: AwsLink, stack: AwsStack, assessments: Sequence[Assessment]) -> Judgement:
+    """Check the permissions of a link, and combine the result with its other assessments."""
+    find_checks = checks_of_external if link.target.is_external else checks_of
+    checks = find_checks(link, stack.account)
+    return Judgement(link, assessments, checks or (), is_judged=checks is not None)
 
 
 @dataclass(frozen=True)
@@ -88,13 +93,6 @@ class Judgement:
     def loss_problems(self) -> list[Problem]:
         """Return the findings on a link that AWS refuses or replaces, or whose messages it drops."""
         return [assessment.fault for assessment in self.assessments if assessment.fault]
-
-
-def judge(link: AwsLink, stack: AwsStack, assessments: Sequence[Assessment]) -> Judgement:
-    """Check the permissions of a link, and combine the result with its other assessments."""
-    find_checks = checks_of_external if link.target.is_external else checks_of
-    checks = find_checks(link, stack.account)
-    return Judgement(link, assessments, checks or (), is_judged=checks is not None)
 
 
 def replaced_policy(entity: Entity) -> Problem | None:

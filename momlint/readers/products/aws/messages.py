@@ -1,9 +1,9 @@
-"""Builds a message for each value that a filter lists.
-
-Converts between the messages that users write and those that filters read.
+"""Converts between the messages that users write and those that filters read, and builds sample messages.
 
 A message at a bus is an event. At a topic it is a body, or ``{"Message": BODY, "MessageAttributes": {…}}``. At a queue
 it is a body, and at a function it is the payload of an asynchronous invocation.
+
+`samples_of` builds a message for each value that a filter lists.
 """
 
 from __future__ import annotations
@@ -40,13 +40,15 @@ _LEADING_FIELDS = ("body.source", "body.detail-type")
 _UNSTATED = {field.removeprefix("body."): f"${{unstated {field}}}" for field in ENVELOPE}
 
 
-class _Choice(NamedTuple):
-    """One test of a field, with one test of each other field in its alternative."""
-
-    field: str
-    test: Test
-    is_excluded: bool
-    conditions: tuple[FilterCondition, ...]
+def message_at(source: Kind, value: Any) -> FilteredMessage:
+    """Convert the JSON value of a message that is published to a resource of some kind."""
+    if source == "bus" and isinstance(value, Mapping):
+        return FilteredMessage({**_UNSTATED, **value})
+    if source != "topic" or not _is_publish_input(value):
+        return FilteredMessage(value)
+    attributes = value.get("MessageAttributes")
+    stated = attributes.items() if isinstance(attributes, Mapping) else ()
+    return FilteredMessage(_decoded(value.get("Message")), {name: _attribute(attribute) for name, attribute in stated})
 
 
 def samples_of(link: AwsLink) -> Iterator[Sample]:
@@ -57,6 +59,15 @@ def samples_of(link: AwsLink) -> Iterator[Sample]:
         message = find_example([pattern], event=source == "bus", attributes=source == "topic").message
         if message is not None:
             yield _sample(source, choice, pattern, message)
+
+
+class _Choice(NamedTuple):
+    """One test of a field, with one test of each other field in its alternative."""
+
+    field: str
+    test: Test
+    is_excluded: bool
+    conditions: tuple[FilterCondition, ...]
 
 
 def message_with(link: AwsLink, value: str) -> str:
@@ -127,17 +138,6 @@ def _word(field: str, values: list[Value]) -> str:
     if not values:
         return f"no-{name}"
     return values[0] if isinstance(values[0], str) else f"{name}={json.dumps(values[0])}"
-
-
-def message_at(source: Kind, value: Any) -> FilteredMessage:
-    """Convert the JSON value of a message that is published to a resource of some kind."""
-    if source == "bus" and isinstance(value, Mapping):
-        return FilteredMessage({**_UNSTATED, **value})
-    if source != "topic" or not _is_publish_input(value):
-        return FilteredMessage(value)
-    attributes = value.get("MessageAttributes")
-    stated = attributes.items() if isinstance(attributes, Mapping) else ()
-    return FilteredMessage(_decoded(value.get("Message")), {name: _attribute(attribute) for name, attribute in stated})
 
 
 def mistake_in(source: Kind, value: Any) -> str:

@@ -3,10 +3,8 @@
 An `AwsStack` holds entities (resources) and the links that carry messages between them. An entity is *external* if the
 stack refers to it but does not declare it.
 
-The settings that decide whether AWS deploys a link, keeps it and passes its messages.
-
-The readers fill them in, and `momlint.readers.products.aws.losses` checks them. None means that the input does not show
-a setting.
+`EntitySettings` and `LinkSettings` decide whether AWS deploys a link, keeps it and passes its messages. The readers
+fill them in, and `momlint.readers.products.aws.losses` checks them. None means that the input does not show a setting.
 """
 
 from __future__ import annotations

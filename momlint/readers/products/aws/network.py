@@ -1,8 +1,7 @@
 """Builds a deployment's part of the message network: a node for each resource, and a route for each checked link.
 
-Decides what reports call each AWS resource: a noun such as "log group", and its name in AWS if that is known.
-
-Classifies why a link could not be fully checked, so that reports can count the unchecked links by reason.
+Reports call a resource by a noun such as "log group", and by its name in AWS if that is known (`naming_of`). They count
+the links that could not be fully checked by their reason (`omission_of`).
 """
 
 from __future__ import annotations
@@ -66,13 +65,6 @@ _OUTSIDE_VALUE: Final = re.compile(
 )
 
 
-@dataclass(slots=True)
-class AwsSettings(Settings):
-    """The resources that a broker stands for."""
-
-    stack: AwsStack
-
-
 def build(container: Container, context: ReaderContext) -> BrokerBuilder:
     """Return the broker that stands for all of a deployment's resources."""
     stack = container.declared
@@ -90,6 +82,13 @@ def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
     linker = Linker(brokers, peers)
     linker.rename({NodeId(broker.id, node.key): node.key for broker in brokers for node in broker.nodes})
     return linker.build()
+
+
+@dataclass(slots=True)
+class AwsSettings(Settings):
+    """The resources that a broker stands for."""
+
+    stack: AwsStack
 
 
 class _Builder:

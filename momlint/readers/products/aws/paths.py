@@ -3,9 +3,8 @@
 A requirement selects messages by a `key`. For an event, the key is ``SOURCE/DETAIL-TYPE``, and further levels are only
 a label. For any other message, the whole key is only a label.
 
-Finds the line of one field in a filter that has several lines.
-
-A filter is often JSON text that a function has built, so its parsed form has no locations.
+`field_place` finds the line of one field in a filter that has several lines. A filter is often JSON text that a
+function has built, so its parsed form has no locations.
 """
 
 from __future__ import annotations

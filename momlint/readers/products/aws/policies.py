@@ -1,11 +1,9 @@
 """Evaluates IAM policy statements for one request. What it does not model gives an unknown verdict (None).
 
-Evaluates the ``Condition`` element of an IAM policy statement for one request.
+`decide` is the entry point, and `holds` evaluates the ``Condition`` element of one statement. There, `_key` describes
+the value that a request has for a condition key such as ``aws:SourceArn``, and `_condition` applies the operator to it.
 
-`holds` is the entry point. `_key` describes the value that a request has for a condition key such as ``aws:SourceArn``,
-and `_condition` applies the operator to it. The verdict is None (unknown) for a key or operator that is not modelled.
-
-Knows the common AWS managed policies of senders' roles by name.
+`managed_statement` knows the common AWS managed policies of senders' roles by name.
 """
 
 from __future__ import annotations
@@ -76,6 +74,25 @@ _ACTIONS: dict[str, tuple[str, ...]] = {
 }
 
 
+def decide(statements: Iterable[Statement], request: IamRequest) -> PolicyDecision:
+    """Evaluate statements. One that is unknown as a whole may allow or deny anything."""
+    allows, denies = [], []
+    if isinstance(statements, Statements):
+        statements = statements.about(request.source)
+    for statement in statements:
+        if isinstance(statement, ConditionalStatement):
+            decision = _agreement(statement, request)
+            allows.append(decision.allows)
+            denies.append(decision.denies)
+            continue
+        is_read = isinstance(statement, Mapping) and _KEYS.issuperset(statement)
+        effect = str(statement.get("Effect")) if is_read else "${}"
+        applies = _applies(statement, request) if is_read else None
+        allows.append(all_of((applies, matches(effect, "Allow", wildcards=False))))
+        denies.append(all_of((applies, matches(effect, "Deny", wildcards=False))))
+    return PolicyDecision(any_of(allows), any_of(denies))
+
+
 class PolicyDecision(NamedTuple):
     """Whether some statement allows a request, and whether one denies it."""
 
@@ -108,25 +125,6 @@ class Statements(tuple[Statement, ...]):
             for name in names:
                 by_source[name].append(statement)
         return by_source
-
-
-def decide(statements: Iterable[Statement], request: IamRequest) -> PolicyDecision:
-    """Evaluate statements. One that is unknown as a whole may allow or deny anything."""
-    allows, denies = [], []
-    if isinstance(statements, Statements):
-        statements = statements.about(request.source)
-    for statement in statements:
-        if isinstance(statement, ConditionalStatement):
-            decision = _agreement(statement, request)
-            allows.append(decision.allows)
-            denies.append(decision.denies)
-            continue
-        is_read = isinstance(statement, Mapping) and _KEYS.issuperset(statement)
-        effect = str(statement.get("Effect")) if is_read else "${}"
-        applies = _applies(statement, request) if is_read else None
-        allows.append(all_of((applies, matches(effect, "Allow", wildcards=False))))
-        denies.append(all_of((applies, matches(effect, "Deny", wildcards=False))))
-    return PolicyDecision(any_of(allows), any_of(denies))
 
 
 def _agreement(branches: ConditionalStatement, request: IamRequest) -> PolicyDecision:

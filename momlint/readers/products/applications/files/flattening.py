@@ -1,8 +1,7 @@
 """Flattens a settings file of any syntax to dotted keys with located values.
 
-``mqtt: {servers: [a, b]}`` gives ``mqtt.servers`` the value ``a,b``. A mapping in a list has its index as a key.
-
-Rewrites the files that name their protocol in a value, so that it becomes a part of the keys.
+``mqtt: {servers: [a, b]}`` gives ``mqtt.servers`` the value ``a,b``. A mapping in a list has its index as a key. Some
+files name their protocol in a value. `settings_tree` rewrites them, so that the protocol becomes a part of the keys.
 """
 
 from __future__ import annotations
@@ -40,6 +39,20 @@ _INDEXED_KEY: Final = re.compile(r"(.+)\[[0-9]+\]")
 _OTHER_DOCUMENTS = ("kind", "asyncapi", "openapi", "swagger", "dependencies", "panels", "scrape_configs", "vhosts")
 
 
+@once_per_run
+def documents_in(file: File, syntax: str) -> list[Document]:
+    """Return the documents of a file, which the caller must not modify. May raise `UnreadableSettings`."""
+    if len(file.data) > MAX_BYTES:
+        raise UnreadableSettings(file.name)
+    text, _, is_text = read_text(file.data, file.name, latin1=True)
+    if not is_text:
+        raise UnreadableSettings(file.name)
+    try:
+        return _READERS[syntax](PackagingFile(file.name, text, folder_of(file.name)))
+    except Invalid as error:
+        raise UnreadableSettings(file.name) from error
+
+
 class UnreadableSettings(Exception):
     """A file is too large, is no text, or has invalid syntax. It may be a template that the application fills."""
 
@@ -55,20 +68,6 @@ def syntax_of(path: str) -> str:
     name = posixpath.basename(path).lower()
     suffix = ".env" if name.startswith(".env") else posixpath.splitext(name)[1]
     return suffix if suffix in _READERS else ""
-
-
-@once_per_run
-def documents_in(file: File, syntax: str) -> list[Document]:
-    """Return the documents of a file, which the caller must not modify. May raise `UnreadableSettings`."""
-    if len(file.data) > MAX_BYTES:
-        raise UnreadableSettings(file.name)
-    text, _, is_text = read_text(file.data, file.name, latin1=True)
-    if not is_text:
-        raise UnreadableSettings(file.name)
-    try:
-        return _READERS[syntax](PackagingFile(file.name, text, folder_of(file.name)))
-    except Invalid as error:
-        raise UnreadableSettings(file.name) from error
 
 
 @once_per_run

@@ -1,10 +1,9 @@
-"""Reads the settings files of an application whose precedence of sources is unknown.
+"""Chooses and reads the settings files of an application whose precedence of sources is unknown.
 
-Chooses the files of a container that may hold its settings.
+`settings_paths` chooses the files of a container. A mounted file is there to be read. A folder of source code has many
+other files, so only usual names count in it.
 
-A mounted file is there to be read. A folder of source code has many other files, so only usual names count in it.
-
-Describes a settings file that does not load, and keeps its client in the census.
+If a file does not load, `refusal_of` describes it, and its client stays in the census. The frameworks share both steps.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
 """Finds and opens the files that a framework loads, in a module's source and in the container.
 
-Finds the *module* that a container runs: a folder with a build file, such as ``pom.xml``.
-
-A Dockerfile usually copies only the compiled application, so its settings are not among the container's files.
+A *module* is a folder with a build file, such as ``pom.xml``. `module_of` finds the one that a container runs. A
+Dockerfile usually copies only the compiled application, so its settings are not among the container's files.
 """
 
 from __future__ import annotations
@@ -30,11 +29,25 @@ _ARTIFACT_SUFFIX: Final = re.compile(r"(?:-[0-9][\w.-]{0,60})?\.(?:jar|war|dll|[
 _OUTPUT_FOLDER: Final = re.compile(r"/(?:target|build(?:/libs)?|src/main/docker)$")
 
 
-class FileLocation(NamedTuple):
-    """A path in the container, or in the repository if it `is_in_source`."""
-
-    path: str
-    is_in_source: bool
+def module_of(launch: Launch, framework: Framework, build_files: Sequence[str]) -> Module | None:
+    """Return the module with settings that a container runs, if exactly one fits."""
+    modules = _modules(tuple(build_files), tuple(framework.build_files), os.getcwd())
+    if not modules:
+        return None
+    build = launch.service.built_from
+    runs_framework = re.search(framework.runtime, f"{launch.service.container.image} {launch.command}")
+    has_own_variable = bool(framework.proof) and any(re.match(framework.proof, name) for name in launch.environment)
+    if build is None:
+        choices = _of_image(launch, modules, is_runtime=bool(runs_framework))
+    elif runs_framework or has_own_variable or re.search(framework.runtime, build.instructions):
+        choices = _of_build(launch, build, modules)
+    else:
+        return None
+    for candidates in choices:
+        configured = [module for module in candidates if settings_files(module, framework)]
+        if len(configured) == 1:
+            return configured[0]
+    return None
 
 
 class FrameworkFiles:
@@ -143,6 +156,13 @@ class FrameworkFiles:
                     yield path
 
 
+class FileLocation(NamedTuple):
+    """A path in the container, or in the repository if it `is_in_source`."""
+
+    path: str
+    is_in_source: bool
+
+
 class Module(NamedTuple):
     """A module. `names` are those of its folder and its project file, without case and separators."""
 
@@ -150,27 +170,6 @@ class Module(NamedTuple):
     build_file: str
     names: frozenset[str]
     absolute_folder: str
-
-
-def module_of(launch: Launch, framework: Framework, build_files: Sequence[str]) -> Module | None:
-    """Return the module with settings that a container runs, if exactly one fits."""
-    modules = _modules(tuple(build_files), tuple(framework.build_files), os.getcwd())
-    if not modules:
-        return None
-    build = launch.service.built_from
-    runs_framework = re.search(framework.runtime, f"{launch.service.container.image} {launch.command}")
-    has_own_variable = bool(framework.proof) and any(re.match(framework.proof, name) for name in launch.environment)
-    if build is None:
-        choices = _of_image(launch, modules, is_runtime=bool(runs_framework))
-    elif runs_framework or has_own_variable or re.search(framework.runtime, build.instructions):
-        choices = _of_build(launch, build, modules)
-    else:
-        return None
-    for candidates in choices:
-        configured = [module for module in candidates if settings_files(module, framework)]
-        if len(configured) == 1:
-            return configured[0]
-    return None
 
 
 def settings_files(module: Module, framework: Framework) -> list[str]:

@@ -1,9 +1,7 @@
 """Merges the files, variables and flags of an application in the order of its framework.
 
 A *layer* is one document or one other source. The layers are loaded twice: first without profiles, to find the active
-ones, and then with them.
-
-Decides which profiles are active, and which documents and keys apply with them.
+ones, and then with them. The active profiles decide which documents and keys apply.
 """
 
 from __future__ import annotations
@@ -50,11 +48,6 @@ _MAX_FILES: Final = 100
 
 _TOKEN: Final = re.compile(r"[!&|()]|[^\s!&|()]++(?: ++[^\s!&|()]++)*+")
 _MAX_TOKENS: Final = 100
-
-
-class _GroupLayers(NamedTuple):
-    general: list[Layer]
-    for_profiles: list[Layer]
 
 
 class MergedSettings:
@@ -300,6 +293,11 @@ class MergedSettings:
                     flat: setting._replace(is_built_in=is_built_in, is_final=is_final or setting.is_final)
                     for flat, setting in layer.items()
                 }
+
+
+class _GroupLayers(NamedTuple):
+    general: list[Layer]
+    for_profiles: list[Layer]
 
 
 def _merged(layers: Sequence[Layer]) -> Layer:

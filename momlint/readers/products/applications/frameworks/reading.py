@@ -1,8 +1,7 @@
 """Recognises the framework of a container, and returns its effective settings with their doubt.
 
-Supplies the values that a framework uses where no source has a key, and finds references that go wrong.
-
-Finds the slips in the keys that a framework reads, and in their values. Code may make up for each of them.
+Where no source has a key, `with_defaults` supplies the framework's value. `failed_references` finds the references that
+go wrong, and `slips_in` the slips in keys and values. The application's code may make up for each slip.
 """
 
 from __future__ import annotations
@@ -43,16 +42,6 @@ _UNREAD_COMMAND: Final = re.compile(r"^entrypoint$|\.sh(?: |$)(?!.*\b(?:java|dot
 _NO_CLIENT = "it has no such client"
 
 
-class _Recognised(NamedTuple):
-    """The framework of a container. `build` is the text of its module's build file."""
-
-    framework: Framework
-    files: FrameworkFiles
-    module: Module | None
-    build: str
-    is_proved: bool
-
-
 def framework_settings(launch: Launch, surroundings: Surroundings) -> ContainerSettings:
     """Return the settings of a container as its framework merges them. There are none if no framework fits."""
     container_files = launch.service.files
@@ -78,6 +67,16 @@ def framework_settings(launch: Launch, surroundings: Surroundings) -> ContainerS
         is_proved = any(re.search(framework.proof, text) for text in texts)
         return _in_effect(launch, surroundings, _Recognised(framework, files, module, build, is_proved))
     return ContainerSettings()
+
+
+class _Recognised(NamedTuple):
+    """The framework of a container. `build` is the text of its module's build file."""
+
+    framework: Framework
+    files: FrameworkFiles
+    module: Module | None
+    build: str
+    is_proved: bool
 
 
 def _in_effect(launch: Launch, surroundings: Surroundings, recognised: _Recognised) -> ContainerSettings:

@@ -1,6 +1,7 @@
-"""Decides whether a framework takes a name for a key. The rest of momlint compares names without any separator.
+"""Loads the rules of each framework from ``frameworks.toml``.
 
-Loads ``frameworks.toml``.
+`spells` applies one of them: it decides whether a framework takes a name for a key. The rest of momlint compares names
+without any separator.
 """
 
 from __future__ import annotations
@@ -14,6 +15,16 @@ from functools import cache
 from typing import NamedTuple
 
 from momlint.readers.products.applications.settings import ClientSetting
+
+
+@cache
+def frameworks() -> list[Framework]:
+    """Return the frameworks in the order in which they are tried."""
+    data = pkgutil.get_data("momlint.readers.products.applications.frameworks", "frameworks.toml") or b""
+    tables = tomllib.loads(data.decode()).values()
+    for fields in tables:
+        fields["clients"] = [FrameworkClient(**client) for client in fields.get("clients", ())]
+    return [Framework(**fields) for fields in tables]
 
 
 def spells(setting: ClientSetting, key: str, framework: Framework) -> bool:
@@ -111,13 +122,3 @@ class Framework(NamedTuple):
         """Return whether a file has the name of its settings for any profile."""
         stem, suffix = posixpath.splitext(name)
         return suffix in self.suffixes and stem.partition(self.profile_separator)[0] == self.stem
-
-
-@cache
-def frameworks() -> list[Framework]:
-    """Return the frameworks in the order in which they are tried."""
-    data = pkgutil.get_data("momlint.readers.products.applications.frameworks", "frameworks.toml") or b""
-    tables = tomllib.loads(data.decode()).values()
-    for fields in tables:
-        fields["clients"] = [FrameworkClient(**client) for client in fields.get("clients", ())]
-    return [Framework(**fields) for fields in tables]

@@ -1,6 +1,6 @@
 """Decides whether one message matches a pattern, without a solver.
 
-Runs text tests as automata, one character at a time.
+`Automaton` runs a text test, such as a wildcard, one character at a time.
 """
 
 from __future__ import annotations
@@ -35,11 +35,6 @@ _Elements = tuple[tuple[str, int], ...]
 State = frozenset[int]
 
 
-class _Leaf(NamedTuple):
-    value: Value
-    elements: _Elements
-
-
 def matches(pattern: MessagePattern, message: FilteredMessage) -> Verdict:
     """Return whether the message matches, or None if that depends on something unknown."""
     leaves = _leaves(message)
@@ -58,6 +53,11 @@ def matches(pattern: MessagePattern, message: FilteredMessage) -> Verdict:
         return all_of(verdicts) and (_share_elements(hits) or None)
 
     return all_of(any_of(map(alternative, filter_)) for filter_ in pattern.filters)
+
+
+class _Leaf(NamedTuple):
+    value: Value
+    elements: _Elements
 
 
 def values_of(message: FilteredMessage) -> dict[str, list[Value]]:

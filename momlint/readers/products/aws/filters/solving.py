@@ -3,10 +3,9 @@
 `find_example` is the entry point. It first guesses a value for each field on its own, and calls z3 only if that settles
 nothing. The search treats each field as a set of values. It does not try arrays of objects.
 
-Asks z3 for the values of a message that passes some patterns and fails others.
-
-A *class* is a set of values that a field's tests treat alike. The Boolean ``vN_I`` means that field N has a value of
-its class I. `atoms` gives test I of field N the suffix ``N_I``. An *unknown* is a test that momlint cannot evaluate.
+`FilterQuery` writes the query for z3. A *class* is a set of values that a field's tests treat alike. The Boolean
+``vN_I`` means that field N has a value of its class I. `atoms` gives test I of field N the suffix ``N_I``. An *unknown*
+is a test that momlint cannot evaluate.
 """
 
 from __future__ import annotations
@@ -45,14 +44,6 @@ MAX_GUESSES = 16
 _LIMITS = SolverLimits(rlimit=20_000_000)
 
 
-class ExampleAnswer(NamedTuple):
-    """An example `message`, a proof that one is `impossible`, or else the reason `why` the query is undecided."""
-
-    message: FilteredMessage | None = None
-    impossible: bool = False
-    why: str = ""
-
-
 def find_example(
     passes: Iterable[MessagePattern],
     fails: Iterable[MessagePattern] = (),
@@ -66,6 +57,14 @@ def find_example(
     cached, so do not change a message.
     """
     return _answer(MessagePattern.all_of(passes), tuple(fails), MessageShape(event, attributes))
+
+
+class ExampleAnswer(NamedTuple):
+    """An example `message`, a proof that one is `impossible`, or else the reason `why` the query is undecided."""
+
+    message: FilteredMessage | None = None
+    impossible: bool = False
+    why: str = ""
 
 
 @lru_cache(maxsize=10_000)

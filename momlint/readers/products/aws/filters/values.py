@@ -1,10 +1,10 @@
-"""Divides all JSON values into the classes that the tests of one field distinguish, so that the solver needs only
-Booleans.
+"""Divides all JSON values into the classes that the tests of one field distinguish, so the solver needs only Booleans.
 
 For example, the tests ``"a"`` and ``{"prefix": "b"}`` give three classes, represented by ``"a"``, ``"bexample"`` and
 ``"example"``. `classes_of` generates candidate values, and keeps the first for each combination of verdicts.
 
-Treats the list of values in a condition as one test, so that the cost of a query is not quadratic in its length.
+The list of values in a condition counts as one test (`with_lists`), so that the cost of a query is not quadratic in its
+length.
 """
 
 from __future__ import annotations
@@ -41,6 +41,35 @@ MAX_STATES = 10_000
 MAX_POSITIONS = 1_000_000
 #: No further value of a field is classified after this many comparisons of a value with a test.
 MAX_COMPARISONS = 100_000
+
+
+@lru_cache(maxsize=10_000)
+def classes_of(tests: tuple[Test, ...], usual: str, *, only_strings: bool) -> ValueClasses:
+    """Return the classes of all values. `usual` represents its own class."""
+    simple = [*_simple_tests(tests)]
+    texts = [test for test in simple if isinstance(test, TextTest)]
+    networks = [test for test in simple if isinstance(test, IPv4Network | IPv6Network)]
+    bounds = sorted({bound for test in simple if isinstance(test, Range) for bound in (test.low, test.high)})
+    strings, complete = _strings(texts)
+    # List the candidates, the most readable first, because the first one represents its class.
+    natural = [("" if test.is_symbolic else "example").join(test.parts) for test in texts]
+    values: list[Value] = [*filter(None, natural), *_addresses(networks)]
+    if not only_strings:
+        values += _numbers([bound for bound in bounds if math.isfinite(bound)])
+    values += [usual, *strings, ""]
+    if not only_strings:
+        values += [1, True, False, None]
+    by_verdicts: dict[tuple[Verdict, ...], ValueClass] = {}
+    classifier = Classifier(tests)
+    # The type keeps `1` and `True` apart, which Python treats as equal.
+    for _, value in dict.fromkeys((type(value), value) for value in values):
+        if classifier.comparisons > MAX_COMPARISONS and value != usual:
+            complete = False
+            continue
+        value_class = classifier.classify(value)
+        by_verdicts.setdefault(tuple(value_class.verdicts.values()), value_class)
+    # The addresses cover the ranges, but not their combinations with text tests.
+    return ValueClasses(tuple(by_verdicts.values()), complete and not (networks and texts))
 
 
 class ValueClass(NamedTuple):
@@ -90,35 +119,6 @@ class Classifier:
 def classify(value: Value, tests: Sequence[Test]) -> ValueClass:
     """Return the class of one value."""
     return Classifier(tests).classify(value)
-
-
-@lru_cache(maxsize=10_000)
-def classes_of(tests: tuple[Test, ...], usual: str, *, only_strings: bool) -> ValueClasses:
-    """Return the classes of all values. `usual` represents its own class."""
-    simple = [*_simple_tests(tests)]
-    texts = [test for test in simple if isinstance(test, TextTest)]
-    networks = [test for test in simple if isinstance(test, IPv4Network | IPv6Network)]
-    bounds = sorted({bound for test in simple if isinstance(test, Range) for bound in (test.low, test.high)})
-    strings, complete = _strings(texts)
-    # List the candidates, the most readable first, because the first one represents its class.
-    natural = [("" if test.is_symbolic else "example").join(test.parts) for test in texts]
-    values: list[Value] = [*filter(None, natural), *_addresses(networks)]
-    if not only_strings:
-        values += _numbers([bound for bound in bounds if math.isfinite(bound)])
-    values += [usual, *strings, ""]
-    if not only_strings:
-        values += [1, True, False, None]
-    by_verdicts: dict[tuple[Verdict, ...], ValueClass] = {}
-    classifier = Classifier(tests)
-    # The type keeps `1` and `True` apart, which Python treats as equal.
-    for _, value in dict.fromkeys((type(value), value) for value in values):
-        if classifier.comparisons > MAX_COMPARISONS and value != usual:
-            complete = False
-            continue
-        value_class = classifier.classify(value)
-        by_verdicts.setdefault(tuple(value_class.verdicts.values()), value_class)
-    # The addresses cover the ranges, but not their combinations with text tests.
-    return ValueClasses(tuple(by_verdicts.values()), complete and not (networks and texts))
 
 
 def _simple_tests(tests: Sequence[Test]) -> Iterator[Test]:

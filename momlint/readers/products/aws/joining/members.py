@@ -1,9 +1,7 @@
 """Gives `planning` access to all root modules and templates (the *members*) of a run.
 
-Only a small summary of each member stays in memory. For any other query, the roster passes one of the functions below
-to `Details.ask`, which calls it with the whole member and may have to read that member again.
-
-Reduces a member (a root module or template) to the summary that planning needs.
+Only a small summary of each member stays in memory, and `summarise` builds it. For any other query, `Roster` passes one
+of the functions below to `Details.ask`, which calls it with the whole member and may have to read that member again.
 """
 
 from __future__ import annotations
@@ -56,6 +54,23 @@ class Roster:
         return self._ask(index, _holders) if holders is None else holders
 
 
+def summarise(member: StackMember) -> MemberSummary:
+    """Return the summary of a member. This evaluates outputs, so the format must have finished its project."""
+    # Collect these first. Expanding the provided keys below adds unresolved references on which no link depends.
+    needs, wanted = tuple(_needs(member)), tuple(_external_identities(member))
+    return MemberSummary(
+        declared=tuple(_declared(member)),
+        provided=tuple(ExchangeKey(key.kind, str(member.catalogue.expand(key.name))) for key, _ in member.provided),
+        needs=needs,
+        wanted=wanted,
+        grants=tuple(_grant(member, identity, source) for identity, source in granted_by(member)),
+        suspects=holders_among(member.suspects, member),
+        holders=holders_among(member.stack.entities, member) if needs or wanted else None,
+        files_with_grants=frozenset(files_with_grants(member.resources)),
+        is_unit=member.exchange.is_unit,
+    )
+
+
 def _summary_of(project: Project) -> MemberSummary:
     assert project.joinable is not None
     assert isinstance(project.joinable.summary, MemberSummary)
@@ -78,23 +93,6 @@ def _meaning(member: StackMember, number: int, path: tuple[str, ...]) -> ValueMe
 
 def _holders(member: StackMember) -> tuple[Holder, ...]:
     return holders_among(member.stack.entities, member)
-
-
-def summarise(member: StackMember) -> MemberSummary:
-    """Return the summary of a member. This evaluates outputs, so the format must have finished its project."""
-    # Collect these first. Expanding the provided keys below adds unresolved references on which no link depends.
-    needs, wanted = tuple(_needs(member)), tuple(_external_identities(member))
-    return MemberSummary(
-        declared=tuple(_declared(member)),
-        provided=tuple(ExchangeKey(key.kind, str(member.catalogue.expand(key.name))) for key, _ in member.provided),
-        needs=needs,
-        wanted=wanted,
-        grants=tuple(_grant(member, identity, source) for identity, source in granted_by(member)),
-        suspects=holders_among(member.suspects, member),
-        holders=holders_among(member.stack.entities, member) if needs or wanted else None,
-        files_with_grants=frozenset(files_with_grants(member.resources)),
-        is_unit=member.exchange.is_unit,
-    )
 
 
 def need_of(member: StackMember, reference: str) -> NeededValue | None:

@@ -5,11 +5,8 @@ each member again, now with the values and entities of the others, so that a ref
 resolves to the declared queue. A member's `number` is its position in the group. The package's docstring defines the
 other terms.
 
-Resolves the references of one member of a group, including those to the entities of other members.
-
-A member is one root module or template, and a group is a set of members that are deployed together. `merging` reads
-each member again with a `JoinedCatalogue`. Two members may use the same placeholder for different values, so `Symbols`
-*qualifies* each placeholder with the number of its member.
+In that second reading, a `JoinedCatalogue` resolves the member's references. Two members may use the same placeholder
+for different values, so `Symbols` *qualifies* each placeholder with the number of its member.
 """
 
 from __future__ import annotations

@@ -1,22 +1,18 @@
 """Decides which projects of a run form one deployment.
 
-A project is a root module or template, identified by its index. A *join* connects a consumer to the provider of a
-resource that it refers to. An *opening* is a file that may give a resource a grant without such a join.
+A project is a root module or template. It is a *member* of the run, identified by its index. A *join* connects a
+*consumer* to the *provider* of a value or a named resource that it refers to. An *opening* is a file that may give a
+resource a grant without such a join.
 
-Finds the deployments that may give an entity a grant or send it events, although no join connects them.
+`Providers` finds the one provider for each need. An *offer* is a candidate from some member. Names may hold
+placeholders, so matches differ in strength (see `names`). If two offers are equally good, there is no provider.
 
-A deployment is a *member* of the run, identified by its index. A missing grant is not certain if such a member exists.
+`Granters` finds the members that may give an entity a grant or send it events, although no join connects them. A
+missing grant is not certain if such a member exists.
 
-Finds the one root module or template of a run that provides a value, or that declares a resource with a given name.
-
-Root modules and templates are *members*, identified by their index. The *consumer* is the member that needs the value
-or resource, and an *offer* is a candidate from some member. Names may hold placeholders, so matches differ in strength
-(see `names`). If two offers are equally good, there is no provider.
-
-Estimates from their paths whether two root modules or templates are deployed together.
-
-A *collection* is a folder of many unrelated deployments, such as a repository of samples. The *home* of a project is
-the item of a collection that contains it, or else the top folder of the run.
+`RepositoryLayout` estimates from their paths whether two members are deployed together. A *collection* is a folder of
+many unrelated deployments, such as a repository of samples. The *home* of a project is the item of a collection that
+contains it, or else the top folder of the run.
 """
 
 from __future__ import annotations

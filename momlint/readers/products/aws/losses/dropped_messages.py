@@ -1,16 +1,15 @@
-"""Decides whether a FIFO queue or topic accepts the messages of a link.
+"""Finds the deployed links whose messages AWS drops: at a FIFO target, at a poller's filter or after their retention.
 
-Each message needs a group id, and a deduplication id unless the destination derives one from the body. In this module,
-`fifo` is None for a standard queue or topic. Otherwise `fifo.value` is True, or None if the setting is unknown.
+A FIFO queue or topic may not accept a message. Each message needs a group id, and a deduplication id unless the
+destination derives one from the body. In this module, `fifo` is None for a standard queue or topic. Otherwise
+`fifo.value` is True, or None if the setting is unknown.
 
-Finds the filters of pollers that read the wrong layer of a message. Lambda deletes the messages that do not match.
+The filter of a poller may read the wrong layer of a message, and Lambda deletes the messages that do not match. A
+filter sees the SQS record. The message is under ``body``, inside SNS's wrapper unless the delivery is raw.
 
-A filter sees the SQS record. The message is under ``body``, inside SNS's wrapper unless the delivery is raw.
-
-Finds the queues whose retention is shorter than the wait that their own settings give a message (MOM811).
-
-A redrive policy retries a message for its ``maxReceiveCount`` times the visibility timeout. A standard dead-letter
-queue counts the age of a message from its first enqueueing, and a FIFO one from its arrival.
+The retention of a queue may be shorter than the wait that its own settings give a message (MOM811). A redrive policy
+retries a message for its ``maxReceiveCount`` times the visibility timeout. A standard dead-letter queue counts the age
+of a message from its first enqueueing, and a FIFO one from its arrival.
 """
 
 from __future__ import annotations
@@ -38,6 +37,26 @@ def judge_fifo(stack: AwsStack) -> Iterator[tuple[AwsLink, Assessment]]:
             if misnamed := _misnamed(end, stack.part(end).language):
                 yield link, misnamed
         yield link, _acceptance(link, stack)
+
+
+def judge_pollers(stack: AwsStack) -> Iterator[tuple[AwsLink, Assessment]]:
+    """Check each link from a queue that has a filter."""
+    incoming: dict[Entity, list[AwsLink]] = defaultdict(list)
+    for link in stack.links:
+        incoming[link.target].append(link)
+    for link in stack.links:
+        if link.source.kind != "queue" or link.selector is None:
+            continue
+        if assessment := _outside_record(link) or _outside_wrapper(link, incoming[link.source]):
+            yield link, assessment
+
+
+def judge_retention(stack: AwsStack) -> Iterator[tuple[AwsLink, Assessment]]:
+    """Check each link to a queue that delays its messages, and each redrive policy."""
+    for link in stack.links:
+        for assessment in (_outlasted_by_delay(link), _outlasted_by_retries(link)):
+            if assessment:
+                yield link, assessment
 
 
 def _misnamed(entity: Entity, language: Language) -> Assessment | None:
@@ -165,18 +184,6 @@ def _refused(link: AwsLink, at: Scalar, why: str, advice: str) -> Assessment:
     )
 
 
-def judge_pollers(stack: AwsStack) -> Iterator[tuple[AwsLink, Assessment]]:
-    """Check each link from a queue that has a filter."""
-    incoming: dict[Entity, list[AwsLink]] = defaultdict(list)
-    for link in stack.links:
-        incoming[link.target].append(link)
-    for link in stack.links:
-        if link.source.kind != "queue" or link.selector is None:
-            continue
-        if assessment := _outside_record(link) or _outside_wrapper(link, incoming[link.source]):
-            yield link, assessment
-
-
 def _live_alternatives(links: Sequence[AwsLink]) -> int | None:
     """Count the alternatives of the last link's filter that can match a message sent along `links`.
 
@@ -213,14 +220,6 @@ def _outside_wrapper(link: AwsLink, publishers: Sequence[AwsLink]) -> Assessment
     advice = "switch on raw message delivery, and let the function read the body without SNS's wrapper"
     message = phrase("aws-filter-misses-wrapper", owner=link.target.title, why=why)
     return Assessment(Condition.FILTER, None, at, why, fault_at(at, "MOM805", message, advice, (first.at, "not raw")))
-
-
-def judge_retention(stack: AwsStack) -> Iterator[tuple[AwsLink, Assessment]]:
-    """Check each link to a queue that delays its messages, and each redrive policy."""
-    for link in stack.links:
-        for assessment in (_outlasted_by_delay(link), _outlasted_by_retries(link)):
-            if assessment:
-                yield link, assessment
 
 
 def _outlasted_by_delay(link: AwsLink) -> Assessment | None:

@@ -1,12 +1,12 @@
-"""Finds the rules that wait for the events of a bucket which does not send them to EventBridge.
+"""Finds the EventBridge rules that wait for events which never reach their bus.
 
-Only these events name their bucket in ``detail.bucket.name``. CloudTrail's records of S3 calls need no such setting.
+A rule may wait for the events of a bucket which does not send them to EventBridge. Only these events name their bucket
+in ``detail.bucket.name``. CloudTrail's records of S3 calls need no such setting.
 
-Finds the rules on a custom bus that wait for AWS service events which no rule forwards to that bus.
-
-For example, the default bus forwards events with the state ``running``, and a rule on the custom bus matches
-``stopped``. An event whose state is an array of both values would match both patterns. Service events have a fixed
-form, but momlint does not know it. Such a rule is therefore reported as suspect, and not as proved dead.
+A rule on a custom bus may wait for AWS service events which no rule forwards to that bus. For example, the default bus
+forwards events with the state ``running``, and a rule on the custom bus matches ``stopped``. An event whose state is an
+array of both values would match both patterns. Service events have a fixed form, but momlint does not know it. Such a
+rule is therefore reported as suspect, and not as proved dead.
 """
 
 from __future__ import annotations
@@ -38,6 +38,23 @@ def judge_bucket_events(stack: AwsStack) -> Iterator[tuple[AwsLink, Assessment]]
                 senders = [bucket for group in alternatives for bucket in _senders(group, named)]
                 if any(senders):
                     yield link, _bucket_assessment(link, senders, stack.part(link).language)
+
+
+def judge_service_events(stack: AwsStack) -> Iterator[tuple[AwsLink, Assessment]]:
+    """Check the rules of each bus whose service events can come only from the declared rules."""
+    incoming: dict[Entity, list[AwsLink]] = defaultdict(list)
+    filtered: dict[Entity, list[AwsLink]] = defaultdict(list)
+    for link in stack.links:
+        incoming[link.target].append(link)
+        if link.source.kind == "bus" and link.selector:
+            filtered[link.source].append(link)
+    for bus, links in filtered.items():
+        is_open = bus.is_external or bus.opening or bus.has_unknown_publishers or bus.policies
+        if is_open or not 0 < len(incoming[bus]) * len(links) <= MAX_PAIRS:
+            continue
+        for link in links:
+            if assessment := _service_event_assessment(link, incoming[bus]):
+                yield link, assessment
 
 
 def _senders(group: Sequence[FilterCondition], named: Mapping[str, Entity | None]) -> list[Entity | None]:
@@ -96,23 +113,6 @@ def _advice(language: Language) -> str:
     if language == "terraform":
         return "set `eventbridge = true` in the bucket's `aws_s3_bucket_notification`; add one only if it has none"
     return "add `EventBridgeConfiguration: {EventBridgeEnabled: true}` to the bucket's `NotificationConfiguration`"
-
-
-def judge_service_events(stack: AwsStack) -> Iterator[tuple[AwsLink, Assessment]]:
-    """Check the rules of each bus whose service events can come only from the declared rules."""
-    incoming: dict[Entity, list[AwsLink]] = defaultdict(list)
-    filtered: dict[Entity, list[AwsLink]] = defaultdict(list)
-    for link in stack.links:
-        incoming[link.target].append(link)
-        if link.source.kind == "bus" and link.selector:
-            filtered[link.source].append(link)
-    for bus, links in filtered.items():
-        is_open = bus.is_external or bus.opening or bus.has_unknown_publishers or bus.policies
-        if is_open or not 0 < len(incoming[bus]) * len(links) <= MAX_PAIRS:
-            continue
-        for link in links:
-            if assessment := _service_event_assessment(link, incoming[bus]):
-                yield link, assessment
 
 
 def _service_event_assessment(link: AwsLink, publishers: Sequence[AwsLink]) -> Assessment | None:

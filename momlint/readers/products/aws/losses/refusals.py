@@ -1,6 +1,4 @@
-"""Finds the links that AWS refuses to deploy.
-
-Finds the declarations that replace each other, because AWS keeps only one of them.
+"""Finds the links that AWS does not deploy, because it refuses them or keeps only one of several declarations.
 
 For example, a bucket has one notification configuration, so two resources that set it overwrite each other. Such a
 place is a *slot*, and each declaration that writes to it is a *claim*.
@@ -63,6 +61,25 @@ def judge_refusals(stack: AwsStack) -> Iterator[tuple[AwsLink, Assessment]]:
                 yield link, assessment
     yield from _surplus_targets(stack)
     yield from _overlapping_notifications(stack)
+
+
+def judge_replacements(stack: AwsStack) -> Iterator[tuple[AwsLink, Assessment]]:
+    """Check each link that another declaration may replace. The order of the calls to AWS decides which one stays."""
+    rivals: dict[tuple[Slot, Hashable], list[SlotClaim]] = defaultdict(list)
+    for claim in stack.claims:
+        rivals[claim.slot, claim.key].append(claim)
+    for link in stack.links:
+        of_rule = link.sender.settings.claims if link.sender else []
+        for claim in (*link.settings.claims, *of_rule):
+            claims = rivals[claim.slot, claim.key]
+            if rival := next((other for other in claims if _clash(claim, other)), None):
+                first, second = sorted((claim, rival), key=claims.index)
+                why = _reason(second)
+                fault = fault_at(second.at, "MOM817", why, _ADVICE[second.slot], (first.at, "the other one"))
+                yield link, Assessment(Condition.START, None, rival.at, why, fault)
+            elif claim.is_repeated:
+                why = phrase("aws-repeated-claim", holder=claim.holder)
+                yield link, Assessment(Condition.START, None, claim.at, why, link_gap(link, why))
 
 
 def _references(link: AwsLink, language: Language) -> Iterator[Assessment]:
@@ -215,25 +232,6 @@ def _overlap(first: ObjectFilter, second: ObjectFilter) -> bool:
 def _covers(event: str, other: str) -> bool:
     """Return whether a known type of event, such as ``s3:ObjectCreated:*``, includes another."""
     return "${" not in event and (event == other or (event.endswith(":*") and other.startswith(event[:-1])))
-
-
-def judge_replacements(stack: AwsStack) -> Iterator[tuple[AwsLink, Assessment]]:
-    """Check each link that another declaration may replace. The order of the calls to AWS decides which one stays."""
-    rivals: dict[tuple[Slot, Hashable], list[SlotClaim]] = defaultdict(list)
-    for claim in stack.claims:
-        rivals[claim.slot, claim.key].append(claim)
-    for link in stack.links:
-        of_rule = link.sender.settings.claims if link.sender else []
-        for claim in (*link.settings.claims, *of_rule):
-            claims = rivals[claim.slot, claim.key]
-            if rival := next((other for other in claims if _clash(claim, other)), None):
-                first, second = sorted((claim, rival), key=claims.index)
-                why = _reason(second)
-                fault = fault_at(second.at, "MOM817", why, _ADVICE[second.slot], (first.at, "the other one"))
-                yield link, Assessment(Condition.START, None, rival.at, why, fault)
-            elif claim.is_repeated:
-                why = phrase("aws-repeated-claim", holder=claim.holder)
-                yield link, Assessment(Condition.START, None, claim.at, why, link_gap(link, why))
 
 
 def _clash(claim: SlotClaim, other: SlotClaim) -> bool:

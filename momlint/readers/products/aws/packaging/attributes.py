@@ -1,6 +1,6 @@
-"""Locates the attributes of a generic resource, and the condition under which it exists.
+"""Reads and locates the attributes of generic resources, whatever their format.
 
-Reads the attributes of generic resources, whatever their format.
+`doubt_of` finds the condition under which a resource exists.
 """
 
 from __future__ import annotations

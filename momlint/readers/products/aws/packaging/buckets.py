@@ -1,6 +1,6 @@
 """Reads what the notifications of a bucket select, and whether it sends its events to EventBridge.
 
-Finds the other deployments of a repository that may make a bucket send its events to EventBridge.
+Another deployment of the repository may also make a bucket send them. `open_awaited_buckets` finds such deployments.
 """
 
 from __future__ import annotations
@@ -31,6 +31,18 @@ _SWITCH = re.compile(r"(?m)^[ \t]*eventbridge[ \t]*=[ \t]*+(?!false\b)")
 _BUCKET = re.compile(r"(?m)^[ \t]*bucket[ \t]*=[ \t]*(.*)")
 
 
+def read_buckets(reader: Reader) -> None:
+    """Fill in the settings of the buckets, of their notifications and of the rules that name them."""
+    links_by_owner: dict[str, list[AwsLink]] = {}
+    for link in reader.stack.links:
+        if link.settings.objects:
+            links_by_owner.setdefault(link.settings.objects.owner, []).append(link)
+    for owner in reader.of_type(_NOTIFICATION):
+        _claim_bucket(reader, owner, links_by_owner.get(owner.address, []))
+    _read_event_switches(reader)
+    _note_named_buckets(reader)
+
+
 def object_filter(owner: Resource, entry: Attribute) -> ObjectFilter:
     """Return what one notification selects. It lists no events if its filter is unknown."""
     if not isinstance(entry, Attributes) or any("${" in value for value in strings_in(entry.get("Filter"))):
@@ -43,18 +55,6 @@ def object_filter(owner: Resource, entry: Attribute) -> ObjectFilter:
     affixes = {text(rule, "Name").lower(): text(rule, "Value") for rule in items(rules) if isinstance(rule, Attributes)}
     events = texts(entry.get("Event") or entry.get("Events"))
     return ObjectFilter(owner.address, tuple(events), affixes.get("prefix", ""), affixes.get("suffix", ""))
-
-
-def read_buckets(reader: Reader) -> None:
-    """Fill in the settings of the buckets, of their notifications and of the rules that name them."""
-    links_by_owner: dict[str, list[AwsLink]] = {}
-    for link in reader.stack.links:
-        if link.settings.objects:
-            links_by_owner.setdefault(link.settings.objects.owner, []).append(link)
-    for owner in reader.of_type(_NOTIFICATION):
-        _claim_bucket(reader, owner, links_by_owner.get(owner.address, []))
-    _read_event_switches(reader)
-    _note_named_buckets(reader)
 
 
 def _claim_bucket(reader: Reader, owner: Resource, links: list[AwsLink]) -> None:

@@ -1,8 +1,7 @@
 """Reads the settings of queues, topics, functions and rules that decide whether AWS deploys their links.
 
-Builds the keys that show when two declarations compete for a slot of which AWS keeps only one.
-
-Finds the form in which a setting names a resource: its ARN, its URL or its name.
+`references_to` finds the form in which a setting names a resource: its ARN, its URL or its name. `key_of` builds the
+key that shows when two declarations compete for a slot of which AWS keeps only one.
 """
 
 from __future__ import annotations

@@ -5,7 +5,7 @@ the link. `entry` is the mapping inside it that has the link's settings, or None
 *claim* records something of which AWS keeps only one, such as a target id, so that two declarations of it can be
 reported.
 
-Keeps the keys in the URL of an HTTP subscription out of names and excerpts.
+The URL of an HTTP subscription may hold keys. `mark_webhook` and `without_paths` keep them out of excerpts and names.
 """
 
 from __future__ import annotations
@@ -65,15 +65,6 @@ _INPUTS = ("Input", "InputPath", "InputTransformer")
 _AFTER_HOST = re.compile(r"(?<=://)([^/?\s]*+)[/?](\S*+)")
 #: A part of a path or query that is too long for a word, or that mixes letters and digits.
 _KEY = re.compile(r"[\w+%-]{16,}+|(?=[\w+%-]*?\d)(?=[\w+%-]*?[^\W\d])[\w+%-]{6,}+")
-
-
-class EnabledRule(NamedTuple):
-    """A rule that is not disabled. The `source` of a scheduled rule is the rule itself."""
-
-    entity: Entity
-    source: Entity
-    selector: AwsFilter | None
-    role: Entity | None = None
 
 
 class LinkReader(Reader):
@@ -356,6 +347,15 @@ class LinkReader(Reader):
             self._reject(place_in(field.value, field.at, error.path), "filter", error.why)
             pattern = parse_pattern("${filter}", scope)
         return AwsFilter(pattern, reads, field.at, outside_values(field.value, field.at))
+
+
+class EnabledRule(NamedTuple):
+    """A rule that is not disabled. The `source` of a scheduled rule is the rule itself."""
+
+    entity: Entity
+    source: Entity
+    selector: AwsFilter | None
+    role: Entity | None = None
 
 
 def mark_webhook(url: str, texts: Iterable[Text]) -> None:

@@ -1,14 +1,11 @@
 """Declares the entities and policies of a deployment. This is the base of the Terraform and CloudFormation readers.
 
 `links.LinkReader` adds the links. The subclasses pass in the resource types of their language as regular expressions.
-An entity's `opening` records that something which momlint cannot read may give it a grant.
+Each alias or version of a function has its own permissions, so each is an entity of its own.
 
-Decides which declared entities may get a grant from a resource that momlint cannot read or resolve.
-
-Such an entity gets an `opening`, which makes a missing grant unknown instead of a fault. A remote module that shows no
-sign of giving a grant is only the entity's `receiver`. A missing grant is then a warning that names the module.
-
-Resolves the aliases and versions of functions. Each has its own permissions, so each is an entity of its own.
+An entity may get a grant from a resource that momlint cannot read or resolve. Such an entity gets an `opening`, which
+makes a missing grant unknown instead of a fault. A remote module that shows no sign of giving a grant is only the
+entity's `receiver`. A missing grant is then a warning that names the module.
 """
 
 from __future__ import annotations

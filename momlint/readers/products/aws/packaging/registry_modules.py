@@ -4,9 +4,8 @@ Their source is not in the repository, but their inputs map directly to topics, 
 roles that they create stay external. Calls of other major versions are not expanded.
 
 `expand_calls` is the entry point, and `_MODULES` names the function for each module. In those functions, `part` is the
-name of a created resource within its call, such as ``dead_letter_queue``.
-
-Builds the generic resources that a call of a well-known module creates from its inputs.
+name of a created resource within its call, such as ``dead_letter_queue``. `ModuleCall` builds each generic resource
+from the call's inputs.
 """
 
 from __future__ import annotations
@@ -27,6 +26,19 @@ from momlint.source.values import Scalar
 #: The version of the SNS module whose default statement first tests ``aws:SourceAccount``.
 _SOURCE_ACCOUNT_SINCE = (6, 1, 3)
 _TARGET_ARGUMENTS = ("arn", "target_id", "input", "input_path", "input_transformer")
+
+
+def expand_calls(resources: Sequence[Resource]) -> tuple[list[Resource], list[ModuleCall]]:
+    """Return the resources with those that the well-known modules create, and the calls of these modules."""
+    expanded, calls = [], []
+    for resource in resources:
+        call = _expanded(resource) if resource.exists else None
+        if call is None:
+            expanded.append(resource)
+        else:
+            expanded += (call.remainder, *call.resources)
+            calls.append(call)
+    return expanded, calls
 
 
 def _queues(call: ModuleCall) -> None:
@@ -336,19 +348,6 @@ _MODULES = {
     "lambda": _Module(2, 8, _function),
     "eventbridge": _Module(1, 4, _rules),
 }
-
-
-def expand_calls(resources: Sequence[Resource]) -> tuple[list[Resource], list[ModuleCall]]:
-    """Return the resources with those that the well-known modules create, and the calls of these modules."""
-    expanded, calls = [], []
-    for resource in resources:
-        call = _expanded(resource) if resource.exists else None
-        if call is None:
-            expanded.append(resource)
-        else:
-            expanded += (call.remainder, *call.resources)
-            calls.append(call)
-    return expanded, calls
 
 
 def _expanded(resource: Resource) -> ModuleCall | None:

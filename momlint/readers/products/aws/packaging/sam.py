@@ -1,9 +1,7 @@
-"""Expands the events of SAM functions and state machines into links and the grants that SAM creates for them.
+"""Expands SAM functions and state machines into the resources, links and grants that SAM generates for them.
 
-Expands SAM functions and state machines into the plain resources that SAM generates for them.
-
-These are the execution role, aliases, destinations and log subscriptions. `expanded` is the entry point. The module
-`sam` handles the events that become links.
+`expanded` generates the plain resources: the execution role, aliases, destinations and log subscriptions. `SamEvents`
+turns the events into links and their grants.
 """
 
 from __future__ import annotations
@@ -73,11 +71,15 @@ _MANAGED = "arn:aws:iam::aws:policy/"
 _LINK_EVENTS = (*RULE_EVENTS, "SNS", "SQS", "S3", "CloudWatchLogs")
 
 
-def filters_of(mapping: Resource) -> list[Field]:
-    """Return the patterns of an event source mapping."""
-    stated = Field.of(mapping, "FilterCriteria")
-    entries = stated.value if stated.text else block(mapping.attributes, "FilterCriteria").get("Filters")
-    return Field.each(mapping, "Pattern", entries, stated.at)
+def expanded(resources: Iterable[Resource]) -> Iterator[Resource]:
+    """Yield the resources, and those that SAM generates. A function gets the properties of a plain one too."""
+    for resource in resources:
+        if resource.type == FUNCTION and resource.exists:
+            yield from _Function(resource).resources()
+            continue
+        yield resource
+        if resource.type == STATE_MACHINE and resource.exists:
+            yield from _rule_roles(resource)
 
 
 class SamEvents:
@@ -217,15 +219,11 @@ class SamEvents:
             yield from filter(None, (self._catalogue.find(value, (kind,), owner) for kind in kinds))
 
 
-def expanded(resources: Iterable[Resource]) -> Iterator[Resource]:
-    """Yield the resources, and those that SAM generates. A function gets the properties of a plain one too."""
-    for resource in resources:
-        if resource.type == FUNCTION and resource.exists:
-            yield from _Function(resource).resources()
-            continue
-        yield resource
-        if resource.type == STATE_MACHINE and resource.exists:
-            yield from _rule_roles(resource)
+def filters_of(mapping: Resource) -> list[Field]:
+    """Return the patterns of an event source mapping."""
+    stated = Field.of(mapping, "FilterCriteria")
+    entries = stated.value if stated.text else block(mapping.attributes, "FilterCriteria").get("Filters")
+    return Field.each(mapping, "Pattern", entries, stated.at)
 
 
 def events_of(owner: Resource) -> Iterator[Resource]:

@@ -1,15 +1,11 @@
 """Adds the links whose senders are functions, log groups and other services, in either language.
 
-Reads the destinations, dead-letter targets and execution roles of functions.
+A function sends to its destinations and its dead-letter target, with its execution role. A log group sends to functions
+through subscription filters, whose patterns are not modelled.
 
-Reads the subscription filters that send log events to functions. Their patterns are not modelled.
-
-Reads the resources of other AWS services that publish to a topic. `PUBLISHERS` describes each service.
-
-The principals come from each service's guide. The SNS guide lists the services that supply ``aws:SourceOwner``. A
-service counts as not supplying it only if its own guide requires a statement in the topic's policy.
-
-Finds the strings at a path through the blocks and lists of a resource.
+`PUBLISHERS` describes the other AWS services that publish to a topic. The principals come from each service's guide.
+The SNS guide lists the services that supply ``aws:SourceOwner``. A service counts as not supplying it only if its own
+guide requires a statement in the topic's policy.
 """
 
 from __future__ import annotations

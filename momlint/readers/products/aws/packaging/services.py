@@ -1,9 +1,7 @@
-"""Adds a finished `AwsStack` to its project as one `Service`, so that it is built and checked like any broker
-container.
+"""Adds a finished `AwsStack` to its project as one `Service`, so that it is built and checked like a broker container.
 
-Finds what could give a missing grant outside the declarations that momlint reads.
-
-Such a grant is only possible, so the refusal is a warning. A declaration that may be the grant is an `Entity.opening`.
+`note_unread_grants` finds what could give a missing grant outside the declarations that momlint reads. Such a grant is
+only possible, so the refusal is a warning. A declaration that may be the grant is an `Entity.opening`.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Reads the messaging resources of a Terraform root module or plan.
 
-Lets the attributes of a Terraform data source stand for the resource, region or account that it looks up.
+The attributes of a data source stand for the resource, region or account that it looks up (`read_lookups`).
 """
 
 from __future__ import annotations

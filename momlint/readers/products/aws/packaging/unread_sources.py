@@ -1,9 +1,8 @@
-"""Reports the modules and nested stacks that may declare links, and whose source is not available.
+"""Reports the modules, nested stacks and Git submodules that may declare links, and whose source is not available.
 
 A missing local source is always reported, because the repository is then incomplete. A remote source is reported only
-if it receives a topic, queue, bus or function in a form that a link needs.
-
-Finds the Git submodules that are not checked out, and that may hold templates or modules.
+if it receives a topic, queue, bus or function in a form that a link needs. A submodule counts if it is not checked out,
+and may hold templates or modules.
 """
 
 from __future__ import annotations
