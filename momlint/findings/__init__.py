@@ -9,7 +9,7 @@ from __future__ import annotations
 import enum
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, Literal, NamedTuple, TypeAlias
 
 from momlint.base.causes import SharedCause
 from momlint.base.nouns import Noun
@@ -22,13 +22,9 @@ from momlint.findings.locations import Related as Related
 from momlint.findings.locations import Span as Span
 from momlint.findings.locations import span_object as span_object
 from momlint.findings.meaning import Meaning
-from momlint.findings.repairs import Fix as Fix
-from momlint.findings.repairs import Repair as Repair
-from momlint.findings.repairs import RepairEdit as RepairEdit
 from momlint.findings.root_causes import LostProof, RootCause
 from momlint.findings.routes import RoutePart, TopicRoutes
 from momlint.findings.settings import Acknowledgement, Setting
-from momlint.findings.summary import Summary as Summary
 from momlint.findings.verdict import (
     STATED,
     AssumedDetail,
@@ -105,6 +101,42 @@ class Affected:
 Datum: TypeAlias = str | int | float | tuple[str, ...]
 #: The machine-readable details of a finding, such as ``broker``, ``via`` and ``destinations``.
 Data: TypeAlias = Mapping[str, Datum]
+
+
+class RepairEdit(NamedTuple):
+    """One edit to the link or filter at `place`. `text` describes it as an instruction.
+
+    `outward` restricts a removal to one direction. `hops` is a new hop limit. `into` is the bridge that takes the
+    address of a removed bridge as a standby.
+    """
+
+    act: Literal["disconnect", "remove_forwarding", "limit", "join"]
+    place: Place
+    text: str
+    outward: bool | None = None
+    hops: int | None = None
+    into: Place | None = None
+    #: The new hop counter to which `hops` applies, if any.
+    counter: str = ""
+
+
+class Repair(NamedTuple):
+    """The verified edits that fix a finding in the topology with this index. It has none if no fix is safe."""
+
+    topology: int
+    edits: tuple[RepairEdit, ...]
+
+
+class Fix(NamedTuple):
+    """A change that may fix a problem in a broker's configuration. `momlint.tools.fixing` writes and verifies it.
+
+    ``make_unique`` adds a number to one of `names` at a location of the finding, or without `names` to the name at the
+    primary location. ``make_equal`` replaces one of `names` with another. ``fan_out`` makes an exchange a fanout.
+    ``respell`` corrects a setting: `names` has the path of its parent, its written name, and each name that fits.
+    """
+
+    act: Literal["make_unique", "make_equal", "fan_out", "respell"]
+    names: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -557,6 +589,29 @@ class Proof:
         # The routers of broker files deliver between all pairs, although nothing requires that.
         stated = (STATED - {Property.DELIVERY}) & (self.checked | self.skipped)
         return bool(self.with_requirements or self.with_subscriptions or self.requirements or stated)
+
+
+@dataclass(slots=True)
+class Summary:
+    """The ``summary`` of the JSON report.
+
+    `properties` counts the checked properties of publish/subscribe clients. The JSON omits it if it is 0.
+    """
+
+    files: int = 0
+    brokers: int = 0
+    links: int = 0
+    colours: int = 0
+    topics: int = 0
+    pairs: int = 0
+    errors: int = 0
+    warnings: int = 0
+    notes: int = 0
+    undecided: int = 0
+    properties: int = 0
+    deployments: int = 0
+    #: Whether all input that could affect routing was read.
+    complete: bool = True
 
 
 @dataclass(frozen=True, slots=True)

@@ -17,8 +17,7 @@ from momlint.findings.meaning import FindingRole
 from momlint.findings.root_causes import RootCause
 
 if TYPE_CHECKING:
-    from momlint.findings import Report
-    from momlint.findings.summary import Summary
+    from momlint.findings import Report, Summary
     from momlint.findings.verdict import Verdict
 
 _MAX_NAMES: Final = 4

@@ -43,7 +43,6 @@ _MODULES = frozenset(
         "momlint.findings.meaning",
         "momlint.findings.root_causes",
         "momlint.findings.settings",
-        "momlint.findings.summary",
         "momlint.source.gaps",
         "momlint.findings.verdict",
     )
