@@ -14,7 +14,6 @@ from typing import Final, TypeVar
 from momlint.base.clock import cpu_seconds
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
-from momlint.prove.interface import Request
 from momlint.solvers.sessions import GaveUp
 
 _Fault = TypeVar("_Fault", bound=str)
@@ -35,9 +34,8 @@ class BoundedCheckTimeout(Exception):
 class BoundedCheck(ABC):
     """Records how each query was decided. `undecided` and `disagreements` hold (subject, reason)."""
 
-    def __init__(self, request: Request) -> None:
-        self.request = request
-        self.seconds = request.timeout or SECONDS
+    def __init__(self, timeout: float | None) -> None:
+        self.seconds = timeout or SECONDS
         self.undecided: list[tuple[str, str]] = []
         self.disagreements: list[tuple[str, str]] = []
         self.engines: set[str] = set()

@@ -27,27 +27,21 @@ apply to it. Otherwise it holds.
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence, Set
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence, Set
 from dataclasses import dataclass, field
 from enum import Enum
 from itertools import islice
 from typing import TYPE_CHECKING, Final, TypeAlias
 
-from momlint.base.errors import InternalError, ReplayError
-from momlint.findings import CheckedRequirement, Draft, Proof, Summary
+from momlint.findings import CheckedRequirement
 from momlint.findings.verdict import MAX_EXEMPTIONS, ExemptRoute, RequiredClient
 from momlint.model.topology.load import LoadedTopology
 from momlint.model.topology.resolved import Topic, Topology
-from momlint.prove.interface import Analysis, Outcome, Request
 
 if TYPE_CHECKING:
     from momlint.findings.routes import DetailedRoutes
     from momlint.model.facts.queue_limits import Amount
 
-#: A search is long if the topology has more brokers, links and topics than this.
-MAX_SIZE: Final = 200
-#: It is also long if that size, times the number of failure scenarios, exceeds this.
-MAX_SIZE_IN_ALL_SCENARIOS: Final = 5_000
 
 #: The sections in which a dropped entry can change the result for any requirement.
 _NEEDED_SECTIONS: Final = (
@@ -219,76 +213,6 @@ EntryState: TypeAlias = (
 )
 
 
-def stopped_analysis(
-    loaded: LoadedTopology, request: Request, refusals: Callable[[], Iterable[Draft]] = tuple
-) -> Analysis | None:
-    """Return an analysis without a search, if an input error fails the run and the search would be long.
-
-    `refusals` returns the findings about a network that its product would not run.
-    """
-    topology = loaded.topology
-    assert topology is not None
-    if not is_long_search(topology):
-        return None
-    drafts = [*refusals()]
-    if topology.specs:
-        from momlint.model.formulas.reading import unreadable
-
-        drafts += unreadable(topology)
-    if request.has_input_error or any(map(request.fails_run, drafts)):
-        return _StoppedAnalysis(loaded, request, drafts)
-    return None
-
-
-def size_of(topology: Topology) -> int:
-    """Count the brokers, links and topics."""
-    return len(topology.brokers) + len(topology.links) + len(topology.topics)
-
-
-def is_long_search(topology: Topology) -> bool:
-    """Estimate from its sizes whether the check of a topology takes much longer than reading it."""
-    size, elements = size_of(topology), len(topology.brokers) + len(topology.links)
-    scenarios = len(topology.colours)
-    if topology.tolerate is not None:
-        # The cap keeps the power small, whatever number the file has.
-        scenarios += sum(elements ** min(case.size, 4) for case in topology.tolerate.cases)
-    return size > MAX_SIZE or size * scenarios > MAX_SIZE_IN_ALL_SCENARIOS
-
-
-class _StoppedAnalysis:
-    """An analysis that has only the findings which need no search."""
-
-    def __init__(self, loaded: LoadedTopology, request: Request, drafts: list[Draft]) -> None:
-        self._loaded = loaded
-        self._request = request
-        self._drafts = drafts
-
-    def drafts(self) -> Iterator[Draft]:
-        """Yield the findings."""
-        return iter(self._drafts)
-
-    def disagreed(self, code: str, error: ReplayError) -> None:
-        """Raise `InternalError`, because none of the findings has a counterexample to replay."""
-        raise InternalError(f"{code} was replayed without a search") from error
-
-    def outcome(self, found: Collection[str]) -> Outcome:
-        """Return the counts of the topology, and no claim."""
-        topology = self._loaded.topology
-        assert topology is not None
-        ledger = Ledger()
-        ledger.leave_unchecked("the topology has an input error")
-        summary = Summary(
-            brokers=len(topology.brokers),
-            links=len(topology.links),
-            colours=len(topology.colours) if topology.colours_declared else 0,
-            topics=len(topology.topics),
-        )
-        outcome = Outcome(summary, Proof(requirements=ledger.records(self._loaded)), is_stopped=True)
-        if self._request.certificate_folder is not None:
-            outcome.uncertified.append(f"{self._loaded.source.file}: the topology has an input error")
-        return outcome
-
-
 #: Stands for the keys of all entries.
 ALL_ENTRIES: Final = AllEntries.ALL
 _Reasons: TypeAlias = dict[str | AllEntries, str]
@@ -382,11 +306,11 @@ class Ledger:
 
     def leave_undecided(self, why: str, keys: Iterable[str] | AllEntries = ALL_ENTRIES) -> None:
         """Record that a check of some entries did not finish. The first reason stays."""
-        _record_reason(self._undecided, why, keys)
+        self._undecided |= _new_reasons(self._undecided, why, keys)
 
     def leave_unchecked(self, why: str, keys: Iterable[str] | AllEntries = ALL_ENTRIES) -> None:
         """Record that a check does not apply to some entries. The first reason stays."""
-        _record_reason(self._unchecked, why, keys)
+        self._unchecked |= _new_reasons(self._unchecked, why, keys)
 
     def records(self, loaded: LoadedTopology) -> tuple[CheckedRequirement, ...]:
         """Return a record for each entry of ``topics``, in file order."""
@@ -424,12 +348,10 @@ def _first_reason(reasons: _Reasons, keys: Iterable[str]) -> str:
     return next((reasons[key] for key in keys if key in reasons), "")
 
 
-def _record_reason(reasons: _Reasons, reason: str, keys: Iterable[str] | AllEntries) -> None:
-    if keys is ALL_ENTRIES:
-        reasons.setdefault(ALL_ENTRIES, str(reason))
-        return
-    for key in keys:
-        reasons.setdefault(key, str(reason))
+def _new_reasons(known: _Reasons, reason: str, keys: Iterable[str] | AllEntries) -> _Reasons:
+    """Give a reason to those of the `keys` that have none yet."""
+    scopes: Iterable[str | AllEntries] = [ALL_ENTRIES] if keys is ALL_ENTRIES else keys
+    return {scope: str(reason) for scope in scopes if scope not in known}
 
 
 def _unreadable(topology: Topology) -> str:

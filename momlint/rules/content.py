@@ -72,7 +72,13 @@ class ContentAnalysis:
         """Yield the findings of the selected rules."""
         seconds = self._request.timeout or _SECONDS
         findings: list[Draft] = []
-        if not limited(seconds, lambda: self._check_all(findings)):
+
+        def check_all() -> bool:
+            for topic in self._topology.topics:
+                findings.extend(self._check(topic))  # A time limit loses no finding that was yielded.
+            return True
+
+        if not limited(seconds, check_all):
             self._undecided.append((phrase("requirement-check"), phrase("search-timeout", seconds=seconds)))
             self._ledger.leave_undecided(phrase("search-timeout", seconds=seconds))
         for policy in self._request.policies:
@@ -130,12 +136,6 @@ class ContentAnalysis:
         for key, place in keys:
             message = phrase("idle-key", key=key, why=phrase("routes-by-content"))
             yield Draft("MOM102", place, message, f"remove `{key}`")
-
-    def _check_all(self, findings: list[Draft]) -> bool:
-        """Add each finding to `findings` at once, so that a time limit does not lose it. Return True."""
-        for topic in self._topology.topics:
-            findings.extend(self._check(topic))
-        return True
 
     def _check(self, topic: Topic) -> Iterator[Draft]:
         """Yield the findings for one requirement, and record each as violated or unchecked in the ledger."""

@@ -42,8 +42,8 @@ from momlint.findings.masking.lengths import shortened
 from momlint.model.opened import real_location
 from momlint.model.topology.load import section_place
 from momlint.model.topology.short_forms.broker_lists import KEY_OF_ROLE, broker_lists
-from momlint.prove.conclusions import size_of
 from momlint.prove.interface import FleetServices
+from momlint.prove.options import size_of
 from momlint.readers.interface import suggested_edits
 
 if TYPE_CHECKING:

@@ -41,8 +41,8 @@ from momlint.findings.wording import without_lines
 from momlint.model.opened import Opened
 from momlint.model.topology.written_nodes import requirement_path
 from momlint.model.units import Deployment, Unit
-from momlint.prove.conclusions import size_of
 from momlint.prove.interface import FleetServices
+from momlint.prove.options import size_of
 from momlint.readers.inputs.kinds import TOPOLOGY
 from momlint.rules.analysers import complete
 from momlint.source.readers import Reader, read_any

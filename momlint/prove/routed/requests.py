@@ -48,7 +48,6 @@ if TYPE_CHECKING:
     from momlint.model.routed.recovery_tables import RecoveryTable
     from momlint.model.routed.tables import Moves
     from momlint.model.topology.resolved import Spec, Topology
-    from momlint.prove.interface import Request
     from momlint.prove.routed.budgets.lengths import LengthQuery, MeasuredRoutes
     from momlint.prove.routed.budgets.paths import FoundPaths, LongestPaths, PathQuery
     from momlint.prove.routed.cases import CutQuery
@@ -489,7 +488,7 @@ class Distributor(Protocol):
         """Scan all blocks of destinations on the workers; see `momlint.prove.routed.reductions.sweep`."""
         ...
 
-    def table_blocks(self, topology: Topology, table: RecoveryTable, request: Request) -> BlockReport | None:
+    def table_blocks(self, topology: Topology, table: RecoveryTable, request: Any) -> BlockReport | None:
         """Check recovery tables in blocks on the workers; see `momlint.rules.routed.blocks.check_routes`."""
         ...
 

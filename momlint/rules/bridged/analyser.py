@@ -15,11 +15,12 @@ from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
 from momlint.findings import CheckedRequirement, Draft
 from momlint.findings.catalogue import Check
-from momlint.prove.conclusions import Disagreement, FaultyRoutes, stopped_analysis
+from momlint.prove.conclusions import Disagreement, FaultyRoutes
 from momlint.prove.interface import Analysis, FleetServices, Outcome, Request
 from momlint.rules.bridged.context import BridgedContext
 from momlint.rules.bridged.proof import Results, outcome_of
 from momlint.rules.conclusions import Conclusion, Conclusions
+from momlint.rules.input_errors import stopped_analysis
 from momlint.rules.structure import checks_of
 
 if TYPE_CHECKING:

@@ -39,7 +39,6 @@ if TYPE_CHECKING:
     from momlint.prove.bridged.failures.levels import LevelSearch
     from momlint.prove.bridged.loops.search import Outcomes
     from momlint.prove.bridged.stores.streams import StreamLayout
-    from momlint.rules.bridged.loops.advice import Adviser
 
 
 T = TypeVar("T")
@@ -116,7 +115,7 @@ class BridgedContext:
             outcomes.accepted_loops = accepted_loops(self.loaded, outcomes.net, request.accepted_loops)
         if request.is_trial:
             outcomes.limit_confirmations()
-        outcomes.skipped_keys = skipped_keys(self.loaded, request)
+        outcomes.skipped_keys = skipped_keys(self.loaded, request.only_keys)
         return outcomes
 
     @cached_property
@@ -125,13 +124,6 @@ class BridgedContext:
         from momlint.prove.bridged.stores.streams import layout_of
 
         return layout_of(self.outcomes)
-
-    @cached_property
-    def adviser(self) -> Adviser:
-        """Return the source of advice about loops and duplicates."""
-        from momlint.rules.bridged.loops.advice import Adviser
-
-        return Adviser(self.loaded, self.outcomes, finds_repairs=not self.request.is_trial)
 
     # Running a search
 

@@ -36,18 +36,19 @@ from momlint.base.phrasing import phrase
 from momlint.findings import CheckedRequirement, Draft
 from momlint.model.bridged.scenarios import colours_of
 from momlint.model.topology.membership import has_members_or_zones
+from momlint.model.topology.service_levels import has_service_levels
 from momlint.prove.bridged.deliveries.violations import DeliveryVerdict
 from momlint.prove.bridged.failures.levels import level_searches
 from momlint.prove.bridged.failures.survival import Survival
 from momlint.prove.conclusions import ALL_ENTRIES, Disagreement, Unchecked, Undecided
 from momlint.rules.bridged.context import DISAGREEMENT, BridgedContext, NoAnswer, undecided_by
+from momlint.rules.bridged.deliveries.idle_keys import check_idle_keys, check_mistyped_keys
 from momlint.rules.bridged.deliveries.stage import (
     UNFINISHED,
     Deliveries,
     RequirementSearch,
     check_deliveries,
-    check_idle_keys,
-    check_mistyped_keys,
+    check_doubts,
     list_findings,
     missed_messages,
     report_requirements,
@@ -173,6 +174,8 @@ def run_stages(context: BridgedContext, structure: Conclusions) -> Results:
     earlier += check_filters(context)
     deliveries = check_deliveries(context)
     earlier += deliveries.conclusions
+    earlier += _check_single_points(context, deliveries)
+    earlier += check_doubts(context, deliveries)
 
     # Outages and failures.
     earlier += check_durability(context, loops, deliveries)
@@ -206,6 +209,24 @@ def _without_needless_doubts(context: BridgedContext, earlier: Conclusions) -> C
     from momlint.rules.bridged.spare_paths import without_needless_doubts
 
     return without_needless_doubts(context, earlier, only_requirements)
+
+
+def _check_single_points(context: BridgedContext, deliveries: Deliveries) -> Conclusions:
+    if not (context.outcomes.finished and context.request.selects("MOM501")):
+        return Conclusions()
+    return context.run(phrase("single-failure-check"), _single_points(context, deliveries.verdict))
+
+
+def _single_points(context: BridgedContext, verdict: DeliveryVerdict | None) -> Iterator[Conclusion]:
+    """Yield the brokers and links whose failure alone loses a required message."""
+    from momlint.rules.bridged.failures.lost_routes import single_points
+
+    if verdict is None:
+        return
+    if has_service_levels(context.topology):
+        yield from context.in_levels(lambda level: single_points(level.outcomes, verdict), is_listed=True)
+    else:
+        yield from single_points(context.outcomes, verdict)  # The findings before a time limit stay.
 
 
 def _check_specifications(context: BridgedContext) -> Conclusions:

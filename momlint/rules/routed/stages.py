@@ -55,10 +55,11 @@ from momlint.findings import Draft, Place, Proof, ReportSection, Summary
 from momlint.findings.catalogue import SECTIONS_OF_FAMILY, Check, RuleName, rule_names
 from momlint.model.topology.files import is_address
 from momlint.model.topology.load import LoadedTopology
-from momlint.prove.conclusions import ALL_ENTRIES, Checked, Ledger, Undecided, stopped_analysis
+from momlint.prove.conclusions import ALL_ENTRIES, Checked, Ledger, Undecided
 from momlint.prove.interface import Analysis, FleetServices, Outcome, Request
 from momlint.prove.routed.confirm import MORE_TIME, QUESTION_SECONDS, QueryRunner, UndecidedScope
 from momlint.rules.conclusions import Conclusion, Conclusions
+from momlint.rules.input_errors import stopped_analysis
 from momlint.rules.routed.checks import CHECKS
 from momlint.rules.routed.proof import UnrelatedQueries, is_tolerance_met, proof_of, summary_of
 from momlint.rules.structure import checks_of

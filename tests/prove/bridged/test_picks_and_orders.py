@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from contextlib import nullcontext
+from dataclasses import replace
 
 import pytest
 
@@ -126,13 +127,13 @@ links:
 
 @pytest.mark.parametrize("is_deduplicated", [True, False])
 def test_z3_catches_a_duplicate_that_is_taken_for_a_rival(monkeypatch, is_deduplicated):
-    def all_rivals(_net, _graph, _spots, counts, _orders):
-        counts.arrivals = dict.fromkeys(counts.arrivals, 1)
+    def all_rivals(_net, _graph, _spots, outcome, _orders):
+        return replace(outcome, arrivals=dict.fromkeys(outcome.arrivals, 1))
 
     text = MESH + "  - {from: plant, to: hub-a, id: second}\n"
     if not is_deduplicated:
         text = text.replace('between: ["hub-*", "hub-*"], deduplicated: true', "from: [hub-a, hub-b], to: hub-c")
-    monkeypatch.setattr(copies, "drop_rivals", all_rivals)
+    monkeypatch.setattr(copies, "without_rivals", all_rivals)
     assert "MOM902" in codes(text)
 
 

@@ -53,7 +53,7 @@ from momlint.model.facts.forwarding import implements_key
 from momlint.model.failures import Failure, has_budget
 from momlint.model.topology.resolved import Group, Tolerate, Topology
 from momlint.model.topology.service_levels import has_service_levels
-from momlint.prove.conclusions import size_of
+from momlint.prove.options import size_of
 from momlint.source.nodes import MappingNode, Node, ScalarNode, SequenceNode
 
 if TYPE_CHECKING:

@@ -213,7 +213,7 @@ def _matches(sets: TopicSets, entry: ArcFilter, topic: Tokens) -> bool:
     return entry.pattern is None or sets.matches(whole(entry.pattern), topic)
 
 
-class _Opening(NamedTuple):
+class StreamOpening(NamedTuple):
     """The setting at `location` that lets the deliveries of a stream reach a `broker`."""
 
     broker: int
@@ -222,7 +222,32 @@ class _Opening(NamedTuple):
     location: Location
 
 
-def _reached(net: BridgedNetwork, requirement: Requirement, openings: Sequence[_Opening]) -> list[_Opening]:
+def leaking_streams(
+    net: BridgedNetwork, requirements: Sequence[Requirement]
+) -> dict[Location, list[tuple[Requirement, StreamOpening]]]:
+    """Return the requirements whose messages a stream delivers to a forbidden broker, by the setting that admits them.
+
+    A stream sends its messages to a consumer on that consumer's inbox or delivery subject. If a leaf node connection
+    admits that subject, a subscriber to it gets the messages, although the connection stops their own subject.
+    Raises `TooLarge`.
+    """
+    openings: dict[int, list[StreamOpening]] = defaultdict(list)
+    for store in net.streams.values():
+        assert store.stream is not None
+        for exposure in store.stream.exposures:
+            for name, location in exposure.nodes:
+                openings[net.numbers[name]].append(StreamOpening(net.numbers[name], store, exposure, location))
+    leaks: dict[Location, list[tuple[Requirement, StreamOpening]]] = defaultdict(list)
+    for requirement in requirements:
+        forbidden = [opening for broker in openings if broker in requirement.never for opening in openings[broker]]
+        for opening in _reached_openings(net, requirement, forbidden):
+            leaks[opening.location].append((requirement, opening))
+    return leaks
+
+
+def _reached_openings(
+    net: BridgedNetwork, requirement: Requirement, openings: Sequence[StreamOpening]
+) -> list[StreamOpening]:
     """Return the openings whose consumers get a message of a requirement."""
     if not openings:
         return []

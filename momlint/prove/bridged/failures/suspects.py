@@ -48,7 +48,8 @@ from momlint.prove.bridged.failures.survival import Survival
 from momlint.prove.bridged.graph.known_faults import Faults
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.prove.bridged.reductions.regions import Pruner
-from momlint.prove.conclusions import ALL_ENTRIES, AllEntries, size_of
+from momlint.prove.conclusions import ALL_ENTRIES, AllEntries
+from momlint.prove.options import size_of
 from momlint.solvers.bridged.failures import ALWAYS, NEVER, FailureModel
 from momlint.solvers.bridged.tolerance import FailureSearch, ToleranceQuery, merged
 from momlint.solvers.sessions import Every, Formula, GaveUp, No, Some

@@ -23,7 +23,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from itertools import combinations, product
 from typing import Literal, NamedTuple, TypeAlias
@@ -203,7 +203,7 @@ def compute_outcome(
         orders = Orders(net, search.graph, spots)
         outcome = _deduplicated(net, orders, outcome)
     if not counts_rivals and net.has_choices:
-        drop_rivals(net, search.graph, spots, outcome, orders)
+        return without_rivals(net, search.graph, spots, outcome, orders)
     return outcome
 
 
@@ -341,45 +341,50 @@ class StateSearch:
         return tuple(reversed(steps))
 
 
-def drop_rivals(
-    net: BridgedNetwork, graph: StateGraph, spots: Sequence[BrokerTopic], counts: CopyCounts, orders: Orders | None
-) -> None:
-    """Lower the `counts` of a graph of states to the copies that one combination of picks delivers.
+def without_rivals(
+    net: BridgedNetwork, graph: StateGraph, spots: Sequence[BrokerTopic], outcome: ClassOutcome, orders: Orders | None
+) -> ClassOutcome:
+    """Return an outcome that counts only the copies which one combination of picks delivers.
 
-    Pass the `orders` if the message may cross a ``deduplicated`` link. Raises `TooLarge`.
+    A broker gives a copy to only one alternative of a run-time choice. Copies on different alternatives are *rivals*:
+    they exclude each other, so they are not duplicates. Arrivals and loops need only one path, so no choice affects
+    them. Pass the `orders` if the message may cross a ``deduplicated`` link. Raises `TooLarge`.
     """
-    repeated = [spot for spot, copies in counts.arrivals.items() if copies > 1]
+    repeated = [spot for spot, copies in outcome.arrivals.items() if copies > 1]
     if not (repeated and has_choice(net, graph)):
-        return
+        return outcome
     copies = _Copies(net, graph, spots)
+    arrivals, ways = {**outcome.arrivals}, {**outcome.ways}
     for spot in repeated:
         # Deduplication may end a cycle, and the copies that come out of it count too.
         if orders is not None and spot in copies.after_cycles:
             continue
         most = copies.most(spot)
-        counts.arrivals[spot] = min(counts.arrivals[spot], most[0])
+        arrivals[spot] = min(arrivals[spot], most[0])
         if most[0] == 1:
-            counts.ways[spot] = counts.ways[spot][:1]
-        elif orders is None and _are_rivals(net, *counts.ways[spot]):
-            counts.ways[spot] = copies.two_paths(spot, most)
-    if orders is not None:
-        _drop_in_orders(net, counts, orders)
+            ways[spot] = ways[spot][:1]
+        elif orders is None and _are_rivals(net, *ways[spot]):
+            ways[spot] = copies.two_paths(spot, most)
+    lowered = replace(outcome, arrivals=arrivals, ways=ways)
+    return lowered if orders is None else _recounted_in_orders(net, lowered, orders)
 
 
-def _drop_in_orders(net: BridgedNetwork, counts: CopyCounts, orders: Orders) -> None:
+def _recounted_in_orders(net: BridgedNetwork, outcome: ClassOutcome, orders: Orders) -> ClassOutcome:
     """Count again, with picks and orders together, unless two paths that are no rivals confirm a count."""
-    repeated = [spot for spot, copies in counts.arrivals.items() if copies > 1]
-    rivalled = {spot for spot in repeated if _are_rivals(net, *counts.ways[spot])}
-    doubtful = [spot for spot in repeated if spot in rivalled or counts.arrivals[spot] > 2]
+    repeated = [spot for spot, copies in outcome.arrivals.items() if copies > 1]
+    rivalled = {spot for spot in repeated if _are_rivals(net, *outcome.ways[spot])}
+    doubtful = [spot for spot in repeated if spot in rivalled or outcome.arrivals[spot] > 2]
     if not doubtful:
-        return
+        return outcome
     picked = CopyCounts()
-    WorstOrders(orders.with_picks, picked, only={*repeated, *counts.endless}).count(may_renew_forever=False)
+    WorstOrders(orders.with_picks, picked, only={*repeated, *outcome.endless}).count(may_renew_forever=False)
+    arrivals, ways = {**outcome.arrivals}, {**outcome.ways}
     for spot in doubtful:
-        copies = min(counts.arrivals[spot], picked.arrivals.get(spot, 1))
-        counts.arrivals[spot] = copies if spot in rivalled else max(copies, 2)
+        copies = min(arrivals[spot], picked.arrivals.get(spot, 1))
+        arrivals[spot] = copies if spot in rivalled else max(copies, 2)
         if spot in rivalled:
-            counts.ways[spot] = picked.ways[spot] if copies > 1 else counts.ways[spot][:1]
+            ways[spot] = picked.ways[spot] if copies > 1 else ways[spot][:1]
+    return replace(outcome, arrivals=arrivals, ways=ways)
 
 
 def _are_rivals(net: BridgedNetwork, first: Path, second: Path) -> bool:

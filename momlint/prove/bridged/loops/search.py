@@ -66,7 +66,7 @@ from momlint.prove.bridged.loops.shards import (
 from momlint.prove.bridged.reductions.regions import Pruner, Reduction, SuspectRegion
 from momlint.prove.bridged.reductions.topics import Signatures
 from momlint.prove.bridged.requirements.listing import RequirementList, list_requirements
-from momlint.prove.conclusions import is_long_search
+from momlint.prove.options import is_long_search
 from momlint.solvers.sessions import QUICK_RLIMIT
 
 if TYPE_CHECKING:

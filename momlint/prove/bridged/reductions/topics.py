@@ -51,7 +51,6 @@ from momlint.prove.bridged.graph.coverage import BlockSpread, in_blocks
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
-    from momlint.prove.interface import Request
 
 
 #: A requirement has no signature if it has more routes than this, or if its topics meet more filters.
@@ -537,9 +536,9 @@ def _required_routes(requirement: Requirement, connected: Callable[[str, int], i
     return tuple([required >> publisher & 1 for required in sources for publisher in requirement.publishers])
 
 
-def skipped_keys(loaded: LoadedTopology, request: Request) -> frozenset[str]:
-    """Return the keys of the entries of ``topics`` whose delivery cannot change the state of `Request.only_keys`."""
-    topology, wanted = loaded.topology, request.only_keys
+def skipped_keys(loaded: LoadedTopology, wanted: frozenset[str] | None) -> frozenset[str]:
+    """Return the keys of the entries of ``topics`` whose delivery cannot change the state of the `wanted` ones."""
+    topology = loaded.topology
     if topology is None or wanted is None or sum(topic.routes for topic in topology.topics) <= SKIP_FROM:
         return frozenset()
     # An unknown right or store of one requirement leaves all incomplete, and any subscriber can create demand.

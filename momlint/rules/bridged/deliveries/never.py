@@ -20,7 +20,6 @@ that subject, a subscriber to it gets the messages, although the connection stop
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Container, Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property
@@ -36,10 +35,9 @@ from momlint.model.bridged.requirements import Requirement, requirements_of
 from momlint.model.bridged.topic_class import Step
 from momlint.model.bridged.topic_sets import Constrained, TopicSets, whole
 from momlint.model.facts.forwarding import kind_of, takes_key
-from momlint.model.facts.stores import Location
 from momlint.model.topology.bans import only_forbids
 from momlint.model.topology.resolved import UNLISTED, Topic
-from momlint.prove.bridged.deliveries.never import _Opening, _reached
+from momlint.prove.bridged.deliveries.never import StreamOpening, leaking_streams
 from momlint.prove.bridged.deliveries.violations import DeliveryVerdict, Lost, Trip
 from momlint.prove.bridged.graph.arrivals import bit_set, members_of
 from momlint.prove.bridged.graph.scope import FilterIndex
@@ -351,24 +349,13 @@ def _contradiction(net: BridgedNetwork, loss: Lost, ban: Topic, source: int, bar
 
 def stream_leaks(net: BridgedNetwork, requirements: Sequence[Requirement]) -> Iterator[Draft | Violated]:
     """Yield one finding for each setting, with the entries that it violates. Raises `TooLarge`."""
-    openings: dict[int, list[_Opening]] = defaultdict(list)
-    for store in net.streams.values():
-        assert store.stream is not None
-        for exposure in store.stream.exposures:
-            for name, location in exposure.nodes:
-                openings[net.numbers[name]].append(_Opening(net.numbers[name], store, exposure, location))
-    leaks: dict[Location, list[tuple[Requirement, _Opening]]] = defaultdict(list)
-    for requirement in requirements:
-        forbidden = [opening for broker in openings if broker in requirement.never for opening in openings[broker]]
-        for opening in _reached(net, requirement, forbidden):
-            leaks[opening.location].append((requirement, opening))
-    for found in leaks.values():
+    for found in leaking_streams(net, requirements).values():
         keys = tuple(dict.fromkeys(requirement.topic.name for requirement, _ in found))
         yield Violated("MOM819", keys)
-        yield _draft(net, *found[0], keys)
+        yield _stream_leak(net, *found[0], keys)
 
 
-def _draft(net: BridgedNetwork, requirement: Requirement, opening: _Opening, keys: tuple[str, ...]) -> Draft:
+def _stream_leak(net: BridgedNetwork, requirement: Requirement, opening: StreamOpening, keys: tuple[str, ...]) -> Draft:
     topic, broker, delivery = requirement.topic, net.names[opening.broker], opening.exposure.delivery
     message = phrase(
         "stream-deliveries-leak", topic=topic.name, broker=broker, stream=opening.store.name, subject=delivery

@@ -256,10 +256,12 @@ def causes(lost: Sequence[Lost], outcomes: Outcomes) -> tuple[list[UndeliveredMe
                 subject = f"`{net.language.text(topic)}` from `{net.names[source]}`"
                 broker_name = net.names[need.broker]
                 raise ReplayError(f"{subject} was reported as undelivered, but reaches `{broker_name}` on replay")
+            # A subscriber keeps its first finding, which then stands for all its losses.
+            key = loss.subscriber.place, loss.subscriber.broker
             if need is None or changes.get(need) == ():
-                _add_loss(drafts, net, loss, _not_taken(net, loss, source))
+                drafts[key] = _with_loss(drafts.get(key, _not_taken(net, loss, source)), net, loss)
             elif (draft := _misnamed(net, loss, source, search, changes.get(need))) is not None:
-                _add_loss(drafts, net, loss, draft)
+                drafts[key] = _with_loss(drafts.get(key, draft), net, loss)
             else:
                 is_unexplained = is_cut_short and need not in changes and search.are_linked(source, need.broker)
                 message = UndeliveredMessage(
@@ -275,12 +277,10 @@ def causes(lost: Sequence[Lost], outcomes: Outcomes) -> tuple[list[UndeliveredMe
     return missing, [*drafts.values()]
 
 
-def _add_loss(drafts: dict[tuple[object, ...], Draft], net: BridgedNetwork, loss: Lost, draft: Draft) -> None:
-    """Keep the first finding about a subscriber, and add the routes of a loss to its faults."""
-    key = loss.subscriber.place, loss.subscriber.broker
-    first = drafts.get(key, draft)
+def _with_loss(draft: Draft, net: BridgedNetwork, loss: Lost) -> Draft:
+    """Return a finding whose faults include the routes of a loss."""
     routes = RouteSet(loss.requirement.label, net.names[loss.subscriber.broker], loss.publishers, net.names)
-    drafts[key] = replace(first, faults=(*first.faults, routes, *loss.details(loss.publishers)))
+    return replace(draft, faults=(*draft.faults, routes, *loss.details(loss.publishers)))
 
 
 def _sample_messages(lost: Sequence[Lost]) -> dict[tuple[int, Tokens], list[tuple[Lost, int]]]:

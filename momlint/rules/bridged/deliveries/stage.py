@@ -41,13 +41,8 @@ from typing import TYPE_CHECKING, Final
 
 from momlint.base.clock import with_timer_paused
 from momlint.base.phrasing import phrase
-from momlint.findings import Affected, Draft
-from momlint.findings.settings import Acknowledgement
+from momlint.findings import Draft
 from momlint.findings.verdict import Limit
-from momlint.model.topology.membership import declared_members
-from momlint.model.topology.resolved import Topic
-from momlint.model.topology.service_levels import has_service_levels, service_levels
-from momlint.model.topology.short_forms.empty_entries import empty_requirement
 from momlint.model.topology.written_entries import topic_label
 from momlint.prove.bridged.deliveries.judge import check_requirements, missing_in_some_way
 from momlint.prove.bridged.deliveries.violations import DeliveryVerdict, Lost
@@ -68,7 +63,7 @@ from momlint.prove.conclusions import (
     Undecided,
     Violated,
 )
-from momlint.rules.bridged.context import BridgedContext, hints
+from momlint.rules.bridged.context import BridgedContext
 from momlint.rules.bridged.deliveries import undelivered
 from momlint.rules.bridged.deliveries.requirements import requirement_drafts
 from momlint.rules.bridged.deliveries.undelivered import unreceived_publications
@@ -79,99 +74,6 @@ if TYPE_CHECKING:
 
 
 UNFINISHED: Final = "the search did not follow all published messages"
-
-
-def check_mistyped_keys(context: BridgedContext, earlier: Conclusions) -> Conclusions:
-    """Look for a typing error in the key of each entry whose ``never`` is not violated."""
-    forbidding = [topic for topic in context.topology.topics if topic.forbids and topic.publishers]
-    ledger = earlier.ledger_for_search()
-    holding = [topic for topic in forbidding if not ledger.violates(topic.name, "MOM819")]
-    if all(topic.name in context.outcomes.skipped_keys for topic in holding):
-        return Conclusions()
-    from momlint.rules.bridged.deliveries.keys import mistyped_keys
-
-    return context.finish(hints(lambda: mistyped_keys(context.outcomes.net, holding), context.seconds))
-
-
-def check_idle_keys(context: BridgedContext, deliveries: Deliveries, earlier: Conclusions) -> Conclusions:
-    """Find the uses of ``durable``, ``tolerate`` and ``replicas`` that no earlier stage has needed."""
-    if deliveries.verdict is None:
-        return Conclusions()
-    limits = () if context.request.is_trial else _limits(context, earlier)
-    return Conclusions(limits, _findings(context, earlier))
-
-
-def _limits(context: BridgedContext, earlier: Conclusions) -> Iterator[Limit]:
-    for name, subjects in {"idle-tolerate": _tolerate(context, earlier), "idle-replicas": _replicas(context)}.items():
-        if distinct := tuple(dict.fromkeys(subjects)):
-            yield Limit(name, distinct)
-
-
-def _findings(context: BridgedContext, earlier: Conclusions) -> Iterator[Draft]:
-    """Yield a finding for each written entry whose ``durable`` no check has used."""
-    violated = earlier.ledger_for_search().violated
-    by_place: dict[object, list[Topic]] = {}
-    for topic in _durable(context, earlier):
-        if topic.name not in violated:  # Otherwise another finding says what to do.
-            by_place.setdefault(context.where(topic.durable_place), []).append(topic)
-    for topics in by_place.values():
-        help_ = "add `max_outage: 1h` to check the outage of a subscriber"
-        if context.topology.clusters and not context.topology.may_lose_brokers:
-            help_ += ", or `tolerate: {brokers: 1}` to check the loss of a replica"
-        help_ += "; or remove `durable`"
-        draft = empty_requirement(topics[0].durable_place.key, "durable", phrase("durable-without-outage"), help_)
-        yield replace(draft, affected=Affected(tuple(topic.name for topic in topics)))
-
-
-def _tolerate(context: BridgedContext, earlier: Conclusions) -> Iterator[str]:
-    """Yield the keys of ``tolerate`` whose failures concern no route."""
-    has_durable_routes = any(checked.durable_routes for checked in earlier.of(Checked))
-    for tolerate, _, _ in service_levels(context.topology):
-        if tolerate is not None and tolerate.links and not context.topology.links:
-            yield "links"
-        if tolerate is not None and tolerate.restarts and not (has_durable_routes or context.restarting_keys):
-            yield "restarts"
-
-
-def _durable(context: BridgedContext, earlier: Conclusions) -> Iterator[Topic]:
-    """Yield the durable entries that meet no link, no restart, no failure of a replica and no standby."""
-    topology = context.topology
-    used = {key for claim in earlier.of(Acknowledgement) for key in claim.topics}.union(context.restarting_keys)
-    # `failure_premises` checks the replicas of these sessions.
-    with_replicas = {
-        node for cluster in topology.clusters if cluster.sessions == "replicated" for node in cluster.nodes
-    }
-    for topic in topology.topics:
-        if topic.durable and not topic.max_outage and topic.name not in used and _stays_at_its_broker(topic):
-            is_replicated = topology.may_lose_brokers and topology.brokers[topic.publishers[0]].id in with_replicas
-            if not (is_replicated or topic.publishers[0] in topology.takeover_places):
-                yield topic
-
-
-def _stays_at_its_broker(topic: Topic) -> bool:
-    has_more = topic.queues or topic.clients or topic.arrives_as or topic.placement
-    return len(topic.publishers) == 1 and topic.publishers == topic.subscribers and not has_more
-
-
-def _replicas(context: BridgedContext) -> Iterator[str]:
-    """Yield the entries with ``replicas`` whose messages meet no declared cluster."""
-    topology = context.topology
-    clusters = declared_members(topology).keys()
-    if not clusters:
-        return
-    outside = []
-    for requirement in context.outcomes.listed.required:
-        topic = requirement.topic
-        if topic.replicas and not topic.placement and clusters.isdisjoint((*topic.publishers, *topic.subscribers)):
-            outside.append(requirement)
-    if outside:
-        from momlint.prove.bridged.stores.routes import RouteFinder
-
-        finder = RouteFinder(context.outcomes.net)
-        for ends in finder.ends(outside):
-            is_shared = ends.requirement.topic.name in topology.sharing
-            if not (is_shared or any(finder.all_stores(ends))):
-                yield ends.requirement.label
 
 
 @dataclass(frozen=True)
@@ -191,7 +93,7 @@ class Deliveries:
 
 
 def check_deliveries(context: BridgedContext) -> Deliveries:
-    """Check the requirements and the two lists, and then the rules that build on their results."""
+    """Check the requirements, and then the lists ``subscriptions`` and ``publications``."""
     outcomes, topology = context.outcomes, context.topology
     conclusions = Conclusions()
     if not outcomes.finished and context.has_scenarios:
@@ -214,13 +116,16 @@ def check_deliveries(context: BridgedContext) -> Deliveries:
     has_routes = any(checked.required_routes for checked in reported.of(Checked))
     if outcomes.net.has_choices and outcomes.net.forks.has_fallback and (has_routes or outcomes.net.wanted):
         conclusions += [Assumed({"idle-fallbacks"})]
-    if outcomes.finished and context.request.selects("MOM501"):
-        conclusions += context.run(phrase("single-failure-check"), _single_points(context, verdict))
-    if timed := [topic.name for topic in topology.topics if topic.has_latency_budget]:
-        latencies = context.in_levels(_latencies, is_listed=verdict is not None)
-        conclusions += context.run(phrase("requirement-check"), latencies, timed)
-    conclusions += _doubts(context, drafts)
     return Deliveries(conclusions, verdict, drafts)
+
+
+def check_doubts(context: BridgedContext, deliveries: Deliveries) -> Conclusions:
+    """Measure the slowest route, and report the budgets that cannot fail and the requirements that may not hold."""
+    conclusions = Conclusions()
+    if timed := [topic.name for topic in context.topology.topics if topic.has_latency_budget]:
+        latencies = context.in_levels(_latencies, is_listed=deliveries.verdict is not None)
+        conclusions += context.run(phrase("requirement-check"), latencies, timed)
+    return conclusions + _doubts(context, deliveries.drafts)
 
 
 def skipped_requirements(context: BridgedContext) -> Unchecked:
@@ -311,18 +216,6 @@ def _stream_leaks(context: BridgedContext, earlier: Conclusions) -> Iterator[Con
 
 
 # The rules that build on those results
-
-
-def _single_points(context: BridgedContext, verdict: DeliveryVerdict | None) -> Iterator[Conclusion]:
-    """Yield the brokers and links whose failure alone loses a required message."""
-    from momlint.rules.bridged.failures.lost_routes import single_points
-
-    if verdict is None:
-        return
-    if has_service_levels(context.topology):
-        yield from context.in_levels(lambda level: single_points(level.outcomes, verdict), is_listed=True)
-    else:
-        yield from single_points(context.outcomes, verdict)  # The findings before a time limit stay.
 
 
 def _latencies(level: LevelSearch) -> Iterator[Conclusion]:

@@ -27,6 +27,7 @@ from momlint.prove.bridged.graph.known_faults import Faults
 from momlint.prove.conclusions import Assumed
 from momlint.rules.bridged.context import BridgedContext, hints
 from momlint.rules.bridged.loops import findings
+from momlint.rules.bridged.loops.advice import Adviser
 from momlint.rules.bridged.loops.leaf_nodes import check_leaf_nodes
 from momlint.rules.conclusions import Conclusion, Conclusions
 
@@ -45,20 +46,21 @@ class Loops:
 def check_loops(context: BridgedContext) -> Loops:
     """Report the loops, then the duplicates over the other connections, and then the guarded cycles over the rest."""
     outcomes, request = context.outcomes, context.request
+    adviser = Adviser(context.loaded, outcomes, finds_repairs=not request.is_trial)
     # NATS refuses a cycle of leaf nodes. Such a cycle gets that finding, and none about a loop.
     leaf_nodes = check_leaf_nodes(outcomes.net, is_deployed=context.loaded.configuration is not None)
     refused = frozenset(leaf_nodes.reported)
-    loop_drafts, faults = findings.loops(outcomes, context.adviser, Faults(looping=refused, refused=refused))
+    loop_drafts, faults = findings.loops(outcomes, adviser, Faults(looping=refused, refused=refused))
     conclusions = Conclusions([Assumed(leaf_nodes.assumed)], leaf_nodes.drafts, context.finish(loop_drafts))
     if request.is_trial and loop_drafts:
         return Loops(conclusions, faults, is_stopped=True)
 
-    duplicate_drafts, faults = findings.duplicates(outcomes, context.adviser, faults)
+    duplicate_drafts, faults = findings.duplicates(outcomes, adviser, faults)
     replays = () if faults.looping else _replayed_backlogs(context)
     conclusions += context.finish((*_assumed_of_duplicates(context), *duplicate_drafts, *replays))
 
     if outcomes.whole and not request.is_replay:
-        cycles = _guarded_cycles(context, faults.looping | faults.duplicating)
+        cycles = _guarded_cycles(context, adviser, faults.looping | faults.duplicating)
         conclusions += context.run(phrase("loop-prevention-check"), cycles)
     return Loops(conclusions, faults)
 
@@ -91,13 +93,13 @@ def _replayed_backlogs(context: BridgedContext) -> Iterator[Conclusion]:
     yield from by_location.values()
 
 
-def _guarded_cycles(context: BridgedContext, reported: Set[str]) -> Iterator[Conclusion]:
+def _guarded_cycles(context: BridgedContext, adviser: Adviser, reported: Set[str]) -> Iterator[Conclusion]:
     """Yield the cycles that a guard ends, apart from the `reported` connections.
 
     A cycle in a topology file is deliberate. It gets only a note, and the proof assumes its guard.
     """
     are_deliberate = context.loaded.configuration is None
-    for draft in findings.guarded_loops(context.outcomes, context.adviser, reported, are_deliberate=are_deliberate):
+    for draft in findings.guarded_loops(context.outcomes, adviser, reported, are_deliberate=are_deliberate):
         if draft.noted:
             yield Assumed({findings.GUARD_CONDITIONS[str(draft.data["guard"])]})
         yield draft

@@ -256,7 +256,8 @@ class ConvergenceCheck(BoundedCheck):
     """The check of a topology's recovery protocol."""
 
     def __init__(self, topology: Topology, setting: WrapSetting, request: Request) -> None:
-        super().__init__(request)
+        super().__init__(request.timeout)
+        self.request = request
         self.topology = topology
         self.setting = setting
         self._violations: list[ProtocolViolation] | None = None

@@ -237,7 +237,8 @@ class FailoverCheck(DesignCase, BoundedCheck):
 
     def __init__(self, design: Design, tree: SiteTree | None, request: Request) -> None:
         DesignCase.__init__(self, design, tree)
-        BoundedCheck.__init__(self, request)
+        BoundedCheck.__init__(self, request.timeout)
+        self.request = request
         self._violations: list[FailoverViolation] | None = None
 
     @property
