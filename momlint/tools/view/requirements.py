@@ -14,6 +14,7 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from momlint.answers.records import Length
+from momlint.answers.records import Status as RouteStatus
 from momlint.base.phrasing import counted, joined
 from momlint.findings.verdict import RequirementState, State
 from momlint.tools.view.form import Pair, PairDelivery, Picture, Status
@@ -37,7 +38,7 @@ _PREDICATES: Final[dict[Status, tuple[str, str]]] = {
 }
 VIOLATIONS: Final = frozenset[Status]({"leaks", "lost", "late"})
 #: The status with which a diagram shows each answer.
-DRAWN: Final[dict[Status, Status]] = {
+DRAWN: Final[dict[RouteStatus, Status]] = {
     "holds": "ok",
     "late": "late",
     "lost": "lost",
@@ -77,7 +78,7 @@ def records_of(
     return records
 
 
-def drawn_counts(counts: Counter[Status]) -> Counter[Status]:
+def drawn_counts(counts: Counter[RouteStatus]) -> Counter[Status]:
     """Convert the numbers of routes with each answer to those with each status of a diagram."""
     drawn: Counter[Status] = Counter()
     for status, count in counts.items():
