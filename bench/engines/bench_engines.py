@@ -21,8 +21,8 @@ import networkx as nx
 import numpy as np
 
 from momlint.findings import Place
-from momlint.model.routed.form import Overlay
-from momlint.model.routed.questions import QueryProved, QueryUndecided, Refuted, RoutingQuery
+from momlint.model.routed.overlay import Overlay
+from momlint.model.routed.queries import QueryProved, QueryUndecided, Refuted, RoutingQuery
 from momlint.model.topology.resolved import Broker, Colour, Link, Topology
 from momlint.prove.routed.graph.engine import GraphEngine
 from momlint.prove.routed.next_hops.build import build_overlay

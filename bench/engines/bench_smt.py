@@ -24,8 +24,8 @@ import networkx as nx
 import numpy as np
 
 from momlint.model.routed.arcs import Elements
-from momlint.model.routed.form import NO_HOP, NO_ROW, Overlay
-from momlint.model.routed.questions import Kind, Refuted, RoutingQuery
+from momlint.model.routed.overlay import NO_HOP, NO_ROW, Overlay
+from momlint.model.routed.queries import Kind, Refuted, RoutingQuery
 from momlint.prove.routed.graph.engine import GraphEngine
 from momlint.solvers.routed import SmtEngine, expected_seconds
 

@@ -34,7 +34,7 @@ from pathlib import Path
 import numpy as np
 
 from momlint.model.formulas.vocabulary import SpecVocabulary, names_of
-from momlint.model.routed.form import Overlay
+from momlint.model.routed.overlay import Overlay
 from momlint.model.routed.super_paths import super_paths
 from momlint.prove.routed.next_hops.build import build_overlay
 
@@ -174,7 +174,7 @@ def topics() -> None:
 
 def child(engine: str, file: str) -> None:
     """Check delivery in the pickled overlay with one engine and print the verdict."""
-    from momlint.model.routed.questions import Engine, RoutingQuery
+    from momlint.model.routed.queries import Engine, RoutingQuery
 
     with open(file, "rb") as stream:
         overlay: Overlay = pickle.load(stream)

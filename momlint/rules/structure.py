@@ -64,7 +64,7 @@ def empty_promises(
             topology, loaded.origins, BrokerLosses(topology).may_lose, has_configuration=has_configuration
         )
     if topology.specs:
-        from momlint.rules.specifications import find_impossible_premises
+        from momlint.rules.premises import find_impossible_premises
 
         yield from find_impossible_premises(topology)
     if loaded.origins.wanted_labels or loaded.origins.members or topology.groups or policies:
@@ -125,12 +125,12 @@ def find_topic_without_publisher(topology: Topology) -> Iterator[Draft]:
                 topic.place.key,
                 phrase("no-publisher", topic=topic.name),
                 label="its subscribers never receive anything",
-                help=_advice(topic.filter, topology.key_syntax),
+                help=_publisher_advice(topic.filter, topology.key_syntax),
                 data={"topic": topic.name},
             )
 
 
-def _advice(key: str, syntax: KeySyntax) -> str:
+def _publisher_advice(key: str, syntax: KeySyntax) -> str:
     advice = "list the brokers that publish under `publishers`, or remove the topic"
     if has_wildcards(key, syntax):
         return f"this filter covers no topic with a publisher; correct it, {advice}"

@@ -6,7 +6,7 @@ since: "0.4.0"
 reported_by:
   - rules/bridged/deliveries/requirements.py
   - rules/failures.py
-  - rules/routed/marked_hops.py
+  - rules/routed/missing_settings.py
 traits:
   budget_measures: [latency]
 verdict:

@@ -7,7 +7,7 @@ reported_by:
   - model/topology/empty_values.py
   - model/topology/short_forms/empty_entries.py
   - rules/labels.py
-  - rules/specifications.py
+  - rules/premises.py
 traits:
   must_hold_in_every_slice: true
 verdict:

@@ -5,7 +5,7 @@ severity: warning
 since: "0.12.0"
 reported_by:
   - rules/failures.py
-  - rules/routed/marked_hops.py
+  - rules/routed/missing_settings.py
 verdict:
   fault: relay without a location
   faults: relays without a location

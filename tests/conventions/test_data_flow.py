@@ -24,7 +24,7 @@ CONTEXT_NAMES = frozenset({"context", "_context", "whole", "_whole", "restricted
 CONTEXTS = {
     "rules/bridged/context.py": "BridgedContext",
     "rules/routed/context.py": "CheckContext",
-    "prove/routed/evidence.py": "EngineResults",
+    "prove/routed/deliveries.py": "EngineResults",
     "prove/routed/places.py": "SourceMap",
 }
 

@@ -255,7 +255,7 @@ def test_a_rule_that_hangs(code: str, monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.mark.slow
 def test_an_overlay_that_is_never_built(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("momlint.rules.routed.levels.build", spin)
+    monkeypatch.setattr("momlint.rules.routed.service_levels.build", spin)
     found, kept = check(TRIANGLE, timeout=scaled(0.3))
     assert found == {
         "MOM901": [f"undecided: this topology was not checked: the time limit of {scaled(0.3):g} s was reached"]

@@ -9,7 +9,7 @@ import momlint
 from momlint.findings.verdict import EngineUse, SolverCheck
 from momlint.model.formulas.systems import SpecTrue
 from momlint.model.routed.budgets import BudgetModel
-from momlint.model.routed.questions import QueryProved
+from momlint.model.routed.queries import QueryProved
 from momlint.prove.bridged.deliveries import routes
 from momlint.prove.bridged.durability import outages
 from momlint.prove.bridged.graph import copies

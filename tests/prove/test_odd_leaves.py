@@ -22,7 +22,7 @@ from momlint.prove.bridged.reductions.samples import distinct_receivers
 from momlint.prove.bridged.reductions.topics import Signatures
 from momlint.prove.bridged.specifications.paths import PathModel
 from momlint.prove.bridged.specifications.twins import StandIns
-from momlint.prove.routed.budgets.trees import classes_of
+from momlint.prove.routed.budgets.reductions import classes_of
 from momlint.prove.routed.destinations import path_formulas
 from momlint.prove.routed.next_hops.build import build_overlay
 from momlint.prove.routed.recovery.colours import with_normal_colour

@@ -13,7 +13,7 @@ from itertools import combinations, product
 import networkx as nx
 
 from momlint.model.routed.arcs import Elements, connected_pairs
-from momlint.model.routed.form import Overlay
+from momlint.model.routed.overlay import Overlay
 from momlint.prove.routed.cases import CutFinder, CutQuery
 from tests.support.strategies import COSTS, L, make_overlay
 

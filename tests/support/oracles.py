@@ -10,8 +10,8 @@ from collections.abc import Iterable, Iterator
 from fractions import Fraction
 from typing import Literal, NamedTuple
 
-from momlint.model.routed.form import Overlay
-from momlint.model.routed.questions import RoutingQuery
+from momlint.model.routed.overlay import Overlay
+from momlint.model.routed.queries import RoutingQuery
 
 End = Literal["arrived", "stopped", "looped"]
 

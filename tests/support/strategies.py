@@ -14,8 +14,8 @@ from typing import Literal, NamedTuple
 import numpy as np
 from hypothesis import strategies as st
 
-from momlint.model.routed.form import NO_HOP, NO_ROW, Overlay
-from momlint.model.routed.questions import RoutingQuery
+from momlint.model.routed.overlay import NO_HOP, NO_ROW, Overlay
+from momlint.model.routed.queries import RoutingQuery
 from tests.support.oracles import Oracle
 
 Damage = Literal["loop", "black-hole", "missing", "non-neighbour", "self-loop", "detour", "any"]

@@ -16,12 +16,12 @@ from numpy.typing import NDArray
 from momlint.answers.routed.why import WhyQuery, basis, live_links, overlay_without, reaches
 from momlint.base.columns import aligned
 from momlint.findings import ReportSection
-from momlint.model.routed.form import NO_HOP, NO_ROW, Overlay
+from momlint.model.routed.overlay import NO_HOP, NO_ROW, Overlay
 from momlint.model.routed.tables import NEVER, count_hops, next_hops, usable_hops
 from momlint.prove.routed.next_hops.build import build
 from momlint.prove.routed.recovery.colours import implied_failures
 from momlint.rules.config_lines import ConfigLine, Lines
-from momlint.rules.routed.levels import level_topologies
+from momlint.rules.routed.service_levels import level_topologies
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology

@@ -30,8 +30,8 @@ from momlint.findings.change_records import (
     RouteLoss,
 )
 from momlint.model.failures import Failure, Scenario, describe_uplinks
-from momlint.model.routed.form import NO_HOP, Keys
-from momlint.model.routed.needs import LevelRoutes
+from momlint.model.routed.overlay import NO_HOP, Keys
+from momlint.model.routed.required_routes import LevelRoutes
 from momlint.model.routed.tables import hops_towards
 from momlint.model.topology.covered_failures import is_tolerated
 from momlint.model.topology.takeover import split_brokers

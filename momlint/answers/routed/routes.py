@@ -40,8 +40,8 @@ from momlint.answers.routed.walks import NeedLengths, RouteTable, RouteTopics, T
 from momlint.model.failures import NOTHING_FAILED, Failure, Move, Scenario
 from momlint.model.routed.arcs import Elements
 from momlint.model.routed.budgets import BudgetModel
-from momlint.model.routed.form import Keys
-from momlint.model.routed.needs import Needs
+from momlint.model.routed.overlay import Keys
+from momlint.model.routed.required_routes import Needs
 from momlint.model.topology.covering import covers, is_filter
 from momlint.model.topology.resolved import Topic
 from momlint.model.topology.service_levels import IntolerantEntries, service_levels

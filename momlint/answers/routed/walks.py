@@ -32,8 +32,8 @@ from momlint.answers.records import Hop, Stop, StopReason, Walk
 from momlint.model.failures import Scenario, Uplink, has_budget, overruns_of
 from momlint.model.routed.arcs import Elements, unconnected, with_failures
 from momlint.model.routed.budgets import MEASURES, Arc, Measure
-from momlint.model.routed.form import NO_HOP, NO_ROW, Keys
-from momlint.model.routed.needs import Needs, placed_ends, unprotected_cuts
+from momlint.model.routed.overlay import NO_HOP, NO_ROW, Keys
+from momlint.model.routed.required_routes import Needs, placed_ends, unprotected_cuts
 from momlint.model.routed.tables import NEVER, MessagePath
 from momlint.model.topology.takeover import targets_of
 from momlint.model.topology.uplinks import has_client_edges
@@ -53,7 +53,7 @@ if TYPE_CHECKING:
     from momlint.findings import Place
     from momlint.findings.change_records import Overrun
     from momlint.model.failures import Failure
-    from momlint.model.routed.form import Overlay
+    from momlint.model.routed.overlay import Overlay
     from momlint.model.topology.resolved import Topic, Topology
     from momlint.prove.routed.uplinks.search import UplinkFaults, UplinkRoute
 

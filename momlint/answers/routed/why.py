@@ -35,7 +35,7 @@ from momlint.base.rendering import template
 from momlint.base.search import reachable
 from momlint.model.failures import Scenario
 from momlint.model.routed.arcs import with_arcs
-from momlint.model.routed.form import NO_HOP, NO_ROW, Overlay
+from momlint.model.routed.overlay import NO_HOP, NO_ROW, Overlay
 from momlint.model.routed.tables import MessagePath
 from momlint.model.topology.load import LoadedTopology
 from momlint.model.topology.uplinks import hub_routed

@@ -44,7 +44,7 @@ from momlint.run import settings
 from momlint.run.options import ReadingOptions
 
 if TYPE_CHECKING:
-    from momlint.model.routed.form import Overlay
+    from momlint.model.routed.overlay import Overlay
     from momlint.model.topology import LoadedTopology, Topology
 
 #: The output languages. ``cub`` (Cubicle) describes publish/subscribe clients.
@@ -191,7 +191,7 @@ def _smv(topology: Topology, arguments: RenderArguments) -> str:
     import numpy as np
 
     from momlint.model.formulas.vocabulary import names_of
-    from momlint.model.routed.needs import ExemptColours
+    from momlint.model.routed.required_routes import ExemptColours
     from momlint.prove.routed.forwarding_rules import forwarding_rules
     from momlint.prove.routed.next_hops.build import build_overlay
     from momlint.prove.routed.recovery.colours import with_normal_colour
@@ -265,7 +265,7 @@ def _covered_specs(topology: Topology, model: str) -> set[str]:
 def _has_cut_route(topology: Topology, extended: Topology, overlay: Overlay) -> bool:
     """Return whether the `overlay` of an `extended` topology requires a route whose exemption the user may accept."""
     from momlint.prove.routed.next_hops.build import build_overlay
-    from momlint.rules.routed.levels import level_topologies
+    from momlint.rules.routed.service_levels import level_topologies
     from momlint.tools.export.routed import has_cut_route, with_budget_failures
 
     if not has_service_levels(topology):
@@ -283,7 +283,7 @@ def _covered_by_paths(topology: Topology) -> set[str]:
 
 
 def _smt2(topology: Topology, arguments: RenderArguments) -> str:
-    from momlint.rules.routed.levels import level_topologies
+    from momlint.rules.routed.service_levels import level_topologies
 
     levels = [_scripts_of_level(level, arguments) for level in level_topologies(topology)]
     text = "(reset)\n".join(script for level in levels for script in level.scripts)

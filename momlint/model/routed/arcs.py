@@ -31,7 +31,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from momlint.model.routed.arrays import Finder, ValueIndex, distinct, runs, segment_starts
-from momlint.model.routed.form import Keys, Numbers, Overlay, Packing, limit_scenarios, limit_search, marked
+from momlint.model.routed.overlay import Keys, Numbers, Overlay, Packing, limit_scenarios, limit_search, marked
 from momlint.model.topology.covered_failures import covers_colour
 from momlint.model.topology.tolerated import ElementKind, ElementNoun, FailureLimit, ToleratedCase
 

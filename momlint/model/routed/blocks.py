@@ -15,12 +15,12 @@ import numpy as np
 
 from momlint.model.routed.arcs import Exits, NeighbourHops, failed_arcs, failed_hops
 from momlint.model.routed.arrays import Finder, ramp
-from momlint.model.routed.form import ExactCosts, Packing, exact_costs
+from momlint.model.routed.overlay import ExactCosts, Packing, exact_costs
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
-    from momlint.model.routed.form import Overlay
+    from momlint.model.routed.overlay import Overlay
 
 #: The approximate number of base entries and deltas per block of destinations.
 _BLOCK = 1 << 17

@@ -22,8 +22,8 @@ from momlint.model.topology.takeover import Role, server_of, targets_of
 from momlint.model.topology.uplinks import hub_routed
 
 if TYPE_CHECKING:
-    from momlint.model.routed.form import Overlay
-    from momlint.model.routed.questions import Cases
+    from momlint.model.routed.overlay import Overlay
+    from momlint.model.routed.queries import Cases
     from momlint.model.topology.resolved import Topology
 
 

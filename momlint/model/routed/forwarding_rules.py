@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 
-class Case(NamedTuple):
+class RuleCase(NamedTuple):
     """If each variable in `conditions` has one of its values, the result is any of `values`, or the variable `copy`."""
 
     conditions: Mapping[str, Sequence[int]]
@@ -18,11 +18,11 @@ class ForwardingRules(NamedTuple):
     The `edge_hops` come first. Otherwise ``dest_hub`` passes the message to ``dest_broker``, and then `ties` apply.
     """
 
-    variables: Mapping[str, Sequence[Case]]
-    edge_hops: Sequence[Case]
-    ties: Sequence[Case]
+    variables: Mapping[str, Sequence[RuleCase]]
+    edge_hops: Sequence[RuleCase]
+    ties: Sequence[RuleCase]
 
-    def at(self, broker: int) -> tuple[list[Case], list[Case]]:
+    def at(self, broker: int) -> tuple[list[RuleCase], list[RuleCase]]:
         """Return the `edge_hops` and the `ties` that can apply at one broker."""
         return (
             [case for case in self.edge_hops if broker in case.conditions.get("loc", [broker])],

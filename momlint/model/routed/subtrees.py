@@ -6,7 +6,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from momlint.model.routed.arrays import ValueIndex, distinct, runs, segment_starts
-from momlint.model.routed.form import NO_HOP, Packing
+from momlint.model.routed.overlay import NO_HOP, Packing
 
 
 class Upstream:
@@ -79,12 +79,12 @@ class Subtrees:
         row_start = np.arange(len(hop))[:, None] * hop.shape[1]
         parent = np.where(hop == NO_HOP, -1, row_start + hop).ravel()
         onward = parent.copy()
-        levels = _levels(parent)
+        levels = _depths(parent)
         on_loop = lowest = np.zeros(0, np.intp)
         if sum(cells.size for _, cells in levels) < parent.size:
             on_loop, lowest = _loops(parent, hop.shape[1])
             parent[lowest] = -1
-            levels = _levels(parent)
+            levels = _depths(parent)
         #: The number of cells in the subtree of each cell.
         self.size = np.ones(parent.size, np.intp)
         for _, cells in reversed(levels[1:]):
@@ -109,7 +109,7 @@ class Subtrees:
         self.step = self.first[onward] - self.first
 
 
-def _levels(parent: NDArray[np.intp]) -> list[tuple[NDArray[np.intp], NDArray[np.intp]]]:
+def _depths(parent: NDArray[np.intp]) -> list[tuple[NDArray[np.intp], NDArray[np.intp]]]:
     """Return the cells at each depth, and the position of each one's parent in the level before. Those ascend."""
     children = ValueIndex(parent, parent.size)
     ends = np.flatnonzero(parent < 0)

@@ -6,7 +6,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from momlint.model.routed.arrays import distinct
-from momlint.model.routed.form import NO_HOP, Overlay, Packing
+from momlint.model.routed.overlay import NO_HOP, Overlay, Packing
 from momlint.model.routed.tables import NEVER, count_hops, usable_hops
 
 #: The maximum number of 64-bit words in a temporary array.

@@ -23,7 +23,7 @@ from numpy.typing import NDArray
 
 from momlint.model.routed.arcs import hop_index, live_arcs
 from momlint.model.routed.arrays import ValueIndex
-from momlint.model.routed.form import NO_HOP, Keys, Overlay, partial_table
+from momlint.model.routed.overlay import NO_HOP, Keys, Overlay, partial_table
 
 #: From this many deltas, it pays to remove the unused entries before a query.
 MANY_DELTAS = 100_000

@@ -35,7 +35,7 @@ from numpy.typing import NDArray
 from momlint.base.progress import announce_step
 from momlint.model.recovery.csv import DEFAULT
 from momlint.model.recovery.defaults import LEAST_SAVING, condense, table_with_defaults
-from momlint.model.routed.form import NO_HOP, Keys, Overlay
+from momlint.model.routed.overlay import NO_HOP, Keys, Overlay
 from momlint.model.routed.recovery_tables import RecoveryTable
 from momlint.model.topology.resolution.recovery_patterns import ColourMasks
 from momlint.model.topology.resolved import Colour, Link, Topology

@@ -27,7 +27,7 @@ from momlint.base.progress import announce_step
 from momlint.base.writing import atomic_replacement
 from momlint.model.recovery.csv import DEFAULT, INSTALL, VERSION_COLUMN, why_no_parquet
 from momlint.model.routed.arrays import complement, gather, ramp, starts_of
-from momlint.model.routed.form import NO_HOP
+from momlint.model.routed.overlay import NO_HOP
 from momlint.model.routed.recovery_tables import RecoveryTable
 from momlint.model.topology.resolution.recovery_patterns import ColourMasks
 from momlint.model.topology.resolved import Topology

@@ -36,15 +36,15 @@ import numpy as np
 from momlint.base.steps import add_steps
 from momlint.model.failures import Failure
 from momlint.model.routed.arcs import is_two_way
-from momlint.model.routed.questions import Backbone, Case, Cases, CutProof, Enclosure, FailedIndices, Moved, Path
+from momlint.model.routed.queries import Backbone, Case, Cases, CutProof, Enclosure, FailedIndices, Moved, Path
 from momlint.model.topology.takeover import Takeovers, targets_of
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.model.routed.arcs import Elements
-    from momlint.model.routed.form import Overlay
-    from momlint.model.routed.questions import Route
+    from momlint.model.routed.overlay import Overlay
+    from momlint.model.routed.queries import Route
     from momlint.model.topology.resolved import Tolerate
 
 

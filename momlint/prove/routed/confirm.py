@@ -46,7 +46,7 @@ from momlint.base.errors import InputTooLarge, ReplayError
 from momlint.base.phrasing import phrase
 from momlint.base.progress import announce_step
 from momlint.findings.verdict import EngineUse, Property, SolverCheck, add_engine_use
-from momlint.model.routed.questions import (
+from momlint.model.routed.queries import (
     Answer,
     QueryProved,
     QueryUndecided,
@@ -78,8 +78,8 @@ if TYPE_CHECKING:
     from momlint.model.routed.arcs import Elements
     from momlint.model.routed.budgets import BudgetModel
     from momlint.model.routed.excerpt import Deliveries
-    from momlint.model.routed.form import Overlay
-    from momlint.model.routed.questions import CutClaim, FailedIndices
+    from momlint.model.routed.overlay import Overlay
+    from momlint.model.routed.queries import CutClaim, FailedIndices
     from momlint.model.routed.tables import Moves
     from momlint.model.topology.resolved import Spec, Topology
     from momlint.prove.bounded import BoundedCheck

@@ -20,18 +20,18 @@ from momlint.base.phrasing import listed, phrase
 from momlint.model.routed.arcs import first_colours
 from momlint.model.topology.uplinks import has_client_edges, needs_each_uplink
 from momlint.prove.routed.confirm import MORE_TIME, QUESTION_SECONDS, UndecidedScope
-from momlint.prove.routed.evidence import EngineResults
+from momlint.prove.routed.deliveries import EngineResults
 
 if TYPE_CHECKING:
     from momlint.model.formulas.vocabulary import SpecVocabulary
     from momlint.model.routed.budgets import BudgetModel, Measure
-    from momlint.model.routed.form import Overlay
-    from momlint.model.routed.needs import Needs
-    from momlint.model.routed.questions import DestinationReport
+    from momlint.model.routed.overlay import Overlay
+    from momlint.model.routed.queries import DestinationReport
+    from momlint.model.routed.required_routes import Needs
     from momlint.model.topology.resolved import Topology
     from momlint.prove.routed.budgets.paths import LongestPaths
     from momlint.prove.routed.confirm import QueryRunner
-    from momlint.prove.routed.impact import FailureImpact, RoutedExemptions
+    from momlint.prove.routed.failure_impact import FailureImpact, RoutedExemptions
     from momlint.prove.routed.recovery.tables import ExpandedTables
     from momlint.prove.routed.timing import BudgetedLatencies, BudgetScope
 
@@ -83,10 +83,10 @@ class SearchContext(EngineResults):
         topology, overlay, spread = self.topology, self.spec_overlay, self.ask.spread
         if spread is None or overlay.routed is None or topology.incomplete or has_client_edges(topology):
             return None
-        from momlint.model.routed.questions import DestinationQuery
+        from momlint.model.routed.queries import DestinationQuery
         from momlint.prove.routed.destinations import destinations_of, path_formulas
-        from momlint.prove.routed.reductions import few_relays
         from momlint.prove.routed.specifications.tolerated import without_twins
+        from momlint.prove.routed.table_scans import few_relays
 
         names, declared = self.spec_names, self.declared_overlay
         formulas = path_formulas(names, topology.specs) if self.selects("MOM701") else []
@@ -188,14 +188,14 @@ class SearchContext(EngineResults):
     @cached_property
     def cutting(self) -> FailureImpact:
         """Return the analysis of which pairs each failure disconnects."""
-        from momlint.prove.routed.impact import FailureImpact
+        from momlint.prove.routed.failure_impact import FailureImpact
 
         return FailureImpact(self, None if self.of_all_levels is None else self.of_all_levels.cutting)
 
     @cached_property
     def exemptions(self) -> RoutedExemptions:
         """Return the counts of the routes that failures exempt."""
-        from momlint.prove.routed.impact import RoutedExemptions
+        from momlint.prove.routed.failure_impact import RoutedExemptions
 
         return RoutedExemptions(self)
 

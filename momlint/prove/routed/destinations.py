@@ -13,11 +13,11 @@ from momlint.model.formulas.reading import read_spec
 from momlint.model.routed.arcs import first_colours
 from momlint.model.routed.blocks import DestinationBlock, LinkData, blocks
 from momlint.model.routed.excerpt import LoopSummary
-from momlint.model.routed.questions import DestinationQuery, DestinationReport
+from momlint.model.routed.queries import DestinationQuery, DestinationReport
 from momlint.model.routed.tables import moves
 from momlint.prove.routed.next_hops.routing import with_routes
-from momlint.prove.routed.reductions import loops_of, summary_of, sweep
-from momlint.prove.routed.specifications.formulas import PathChecker, destinations_read
+from momlint.prove.routed.specifications.path_model import PathChecker, destinations_read
+from momlint.prove.routed.table_scans import loops_of, summary_of, sweep
 
 if TYPE_CHECKING:
     from momlint.model.formulas.syntax import Formula

@@ -23,8 +23,8 @@ import numpy as np
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import listed, phrase
 from momlint.model.routed.arcs import Elements, unconnected, with_failures
-from momlint.model.routed.needs import Needs, placed_ends, unprotected_cuts
-from momlint.model.routed.questions import Case, CutClaim, FailedIndices
+from momlint.model.routed.queries import Case, CutClaim, FailedIndices
+from momlint.model.routed.required_routes import Needs, placed_ends, unprotected_cuts
 from momlint.model.topology.takeover import ROLES, split_brokers
 from momlint.model.topology.uplinks import hub_routed
 from momlint.prove.conclusions import ALL_ENTRIES

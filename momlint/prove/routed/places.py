@@ -15,13 +15,13 @@ from momlint.base.phrasing import joined, phrase
 from momlint.findings import Place
 from momlint.model.routed.arcs import Elements
 from momlint.model.routed.arrays import segment_starts
-from momlint.model.routed.form import NO_ROW
+from momlint.model.routed.overlay import NO_ROW
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.model.routed.excerpt import BlockReport
-    from momlint.model.routed.form import Overlay
+    from momlint.model.routed.overlay import Overlay
     from momlint.model.routed.recovery_tables import FileRows, RecoveryTable
     from momlint.model.topology.resolved import Topic, Topology
     from momlint.model.topology.resolved_tables import RecoveryRow, TableRow

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any, Generic, Literal, Protocol, TypeAlias
 import numpy as np
 
 from momlint.findings.verdict import Property, Trusted
-from momlint.model.routed.questions import (
+from momlint.model.routed.queries import (
     Answer,
     InParts,
     PartSolver,
@@ -43,8 +43,8 @@ if TYPE_CHECKING:
     from momlint.model.routed.arcs import Elements
     from momlint.model.routed.budgets import Budget, BudgetModel, BudgetQuery, Route, UplinkGoal
     from momlint.model.routed.excerpt import BlockReport
-    from momlint.model.routed.form import Overlay
-    from momlint.model.routed.questions import Cases, CutClaim, DestinationQuery, DestinationReport
+    from momlint.model.routed.overlay import Overlay
+    from momlint.model.routed.queries import Cases, CutClaim, DestinationQuery, DestinationReport
     from momlint.model.routed.recovery_tables import RecoveryTable
     from momlint.model.routed.tables import Moves
     from momlint.model.topology.resolved import Spec, Topology
@@ -52,7 +52,7 @@ if TYPE_CHECKING:
     from momlint.prove.routed.budgets.paths import FoundPaths, LongestPaths, PathQuery
     from momlint.prove.routed.cases import CutQuery
     from momlint.prove.routed.graph.latency import Timings
-    from momlint.prove.routed.reductions import SweepKind, SweepResult
+    from momlint.prove.routed.table_scans import SweepKind, SweepResult
     from momlint.prove.routed.uplinks.walks import WalkSearch
     from momlint.solvers.sessions import SolverLimits
 
@@ -485,7 +485,7 @@ class Distributor(Protocol):
         ...
 
     def sweep(self, kind: SweepKind, timeout: float | None, overlay: Overlay) -> Sequence[SweepResult] | None:
-        """Scan all blocks of destinations on the workers; see `momlint.prove.routed.reductions.sweep`."""
+        """Scan all blocks of destinations on the workers; see `momlint.prove.routed.table_scans.sweep`."""
         ...
 
     def table_blocks(self, topology: Topology, table: RecoveryTable, request: Any) -> BlockReport | None:

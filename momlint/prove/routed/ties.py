@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.model.routed.budgets import Route
-    from momlint.model.routed.form import Overlay
+    from momlint.model.routed.overlay import Overlay
 
 
 class LosingTie(NamedTuple):

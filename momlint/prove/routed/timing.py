@@ -30,14 +30,14 @@ from momlint.findings import Affected
 from momlint.findings.routes import RouteSet
 from momlint.model.routed.arrays import without
 from momlint.model.routed.budgets import LengthChecker, LengthWitness
-from momlint.model.routed.form import NO_HOP, Overlay
+from momlint.model.routed.overlay import NO_HOP, Overlay
 from momlint.model.routed.tables import NEVER, MessagePath
 from momlint.model.topology.resolved import Topology
 from momlint.prove.routed.budgets.lengths import Aspect, RouteSearch, WorstRoute, colour_rank, limits_of
 from momlint.prove.routed.budgets.longest import LongPath, Towards
 from momlint.prove.routed.budgets.paths import FoundPaths
 from momlint.prove.routed.cases import NO_FAILURE, Rank
-from momlint.prove.routed.evidence import EngineResults
+from momlint.prove.routed.deliveries import EngineResults
 from momlint.prove.routed.graph.latency import Timings, timings
 from momlint.prove.routed.next_hops.build import failure_masks
 from momlint.prove.routed.next_hops.routing import live_arc, walk
@@ -45,7 +45,7 @@ from momlint.prove.routed.next_hops.routing import live_arc, walk
 if TYPE_CHECKING:
     from momlint.model.routed.budgets import Budget, Measure
     from momlint.model.topology.resolved import Topic
-    from momlint.prove.routed.budgets.trees import TwinRoutes
+    from momlint.prove.routed.budgets.reductions import TwinRoutes
 
 
 class BudgetScope:

@@ -24,8 +24,8 @@ from momlint.base.phrasing import arrow, listed, phrase
 from momlint.base.search import reachable
 from momlint.model.routed.arcs import Elements, with_failures
 from momlint.model.routed.arrays import among, distinct
-from momlint.model.routed.form import Overlay
-from momlint.model.routed.questions import CutClaim, Refuted, RoutingQuery
+from momlint.model.routed.overlay import Overlay
+from momlint.model.routed.queries import CutClaim, Refuted, RoutingQuery
 from momlint.model.topology.resolved import Tolerate
 from momlint.model.topology.takeover import server_of
 from momlint.model.topology.tolerated import ToleratedCase, describe_cases
@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.prove.routed.context import SearchContext
-    from momlint.prove.routed.impact import Undelivered
+    from momlint.prove.routed.failure_impact import Undelivered
 
 
 class CutBeyondUplinks(NamedTuple):

@@ -49,7 +49,7 @@ from momlint.prove.temporal import formula_when_tolerated, how_to_limit
 from momlint.rules.bridged.context import BridgedContext, NoAnswer
 from momlint.rules.bridged.wording import named
 from momlint.rules.conclusions import Conclusion, Conclusions, set_aside
-from momlint.rules.specifications import unmet_premise
+from momlint.rules.premises import unmet_premise
 
 
 def check_specifications(context: BridgedContext) -> Conclusions:

@@ -22,8 +22,8 @@ from momlint.base.errors import ReplayError
 from momlint.base.phrasing import arrow, counted, phrase
 from momlint.findings import Affected, Draft, RelatedDraft, Witness
 from momlint.model.routed.arrays import distinct, without
-from momlint.model.routed.needs import placed_ends
-from momlint.model.routed.questions import RoutingQuery
+from momlint.model.routed.queries import RoutingQuery
+from momlint.model.routed.required_routes import placed_ends
 from momlint.model.routed.tables import NEVER, MessagePath
 from momlint.prove.routed.graph.latency import failed_ends, served_ends
 from momlint.prove.routed.next_hops.routing import measure, walk
@@ -305,7 +305,7 @@ def _latency_draft(context: CheckContext, late: LateTopic, *, is_normal_budget: 
         message,
         label=f"exceeded{context.unnamed(colour)}",
         label_place=topic.latency_budget_place(has_failure=not is_normal_budget),
-        help=_advice(context, late, (at, to), split),
+        help=_latency_advice(context, late, (at, to), split),
         data=data,
         witness=witness,
         steps=context.steps(walk),
@@ -315,7 +315,7 @@ def _latency_draft(context: CheckContext, late: LateTopic, *, is_normal_budget: 
     )
 
 
-def _advice(context: CheckContext, late: LateTopic, ends: tuple[int, int], split: Split) -> str:
+def _latency_advice(context: CheckContext, late: LateTopic, ends: tuple[int, int], split: Split) -> str:
     """Show the fastest working path if it meets the budget, and otherwise where the time goes."""
     topology = context.topology
     fastest = fastest_path(topology, context.overlay, late.colour, *ends)

@@ -34,10 +34,10 @@ CHECKS: Final = {
     "MOM503": "momlint.rules.routed.failures:find_empty_scenario",
     "MOM506": "momlint.rules.routed.failures:find_scenario_cuts_off_broker",
     "MOM510": "momlint.rules.routed.failures:find_cut_beyond_uplink",
-    "MOM511": "momlint.rules.routed.marked_hops:find_relay_without_location",
+    "MOM511": "momlint.rules.routed.missing_settings:find_relay_without_location",
     "MOM601": "momlint.rules.routed.budgets:find_latency_budget_exceeded",
     "MOM602": "momlint.rules.routed.budgets:find_hop_budget_exceeded",
-    "MOM603": "momlint.rules.routed.marked_hops:find_budget_without_latencies",
+    "MOM603": "momlint.rules.routed.missing_settings:find_budget_without_latencies",
     "MOM604": "momlint.rules.routed.budgets:find_tie_exceeds_budget",
     "MOM701": "momlint.rules.routed.specifications:find_spec_false",
 }

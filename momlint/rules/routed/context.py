@@ -11,19 +11,19 @@ from functools import cached_property
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.findings import RelatedDraft, Witness
-from momlint.model.routed.form import NO_ROW
+from momlint.model.routed.overlay import NO_ROW
 from momlint.prove.routed.context import SearchContext
 
 if TYPE_CHECKING:
-    from momlint.model.routed.form import Overlay
-    from momlint.model.routed.needs import Needs
+    from momlint.model.routed.overlay import Overlay
+    from momlint.model.routed.required_routes import Needs
     from momlint.model.routed.tables import MessagePath
     from momlint.model.topology.resolved import Topology
     from momlint.prove.routed.confirm import QueryRunner
     from momlint.prove.routed.recovery.tables import ExpandedTables
     from momlint.rules.protocols.flooding.rules import ConvergenceCheck
-    from momlint.rules.routed.blame import Causes
-    from momlint.rules.routed.recovery_faults import RecoveryFacts
+    from momlint.rules.routed.recovery_gaps import RecoveryFacts
+    from momlint.rules.routed.root_causes import Causes
 
 
 class ContextRole(NamedTuple):
@@ -67,7 +67,7 @@ class CheckContext(SearchContext):
     @cached_property
     def causes(self) -> Causes:
         """Return the root causes of the failed deliveries."""
-        from momlint.rules.routed.blame import Causes
+        from momlint.rules.routed.root_causes import Causes
 
         return Causes(self)
 
@@ -76,7 +76,7 @@ class CheckContext(SearchContext):
         """Return the analysis of the recovery tables, or None if the topology has none."""
         if self.entries is None or self.topology.recovery_rows is None:
             return None
-        from momlint.rules.routed.recovery_faults import RecoveryFacts
+        from momlint.rules.routed.recovery_gaps import RecoveryFacts
 
         return RecoveryFacts(self, self.entries, self.causes)
 

@@ -23,12 +23,12 @@ from numpy.typing import NDArray
 from momlint.base.phrasing import counted, listed, phrase
 from momlint.findings import LAST_RANK, Affected, Data, Draft, RelatedDraft, Witness
 from momlint.model.routed.arrays import distinct, without
-from momlint.model.routed.form import Overlay
+from momlint.model.routed.overlay import Overlay
 from momlint.prove.routed.graph import cuts
 from momlint.prove.routed.next_hops.routing import walk
 from momlint.rules.routed import subjects
-from momlint.rules.routed.blame import RoutingCause, blame
 from momlint.rules.routed.context import CheckContext
+from momlint.rules.routed.root_causes import RoutingCause, blame
 from momlint.rules.routed.subjects import colour, hop
 from momlint.rules.routed.subjects import entry as entry_subject
 from momlint.rules.routed.wording import (
@@ -47,7 +47,7 @@ from momlint.rules.routed.wording import (
 
 if TYPE_CHECKING:
     from momlint.findings import Subject
-    from momlint.rules.routed.blame import TableEntry
+    from momlint.rules.routed.root_causes import TableEntry
 
 
 #: The maximum number of further routes listed as related locations. The finding counts all of them.

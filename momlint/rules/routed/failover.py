@@ -16,7 +16,7 @@ import numpy as np
 from momlint.base.phrasing import counted, listed, phrase
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
 from momlint.model.routed.arrays import distinct
-from momlint.model.routed.needs import pairs_at
+from momlint.model.routed.required_routes import pairs_at
 from momlint.model.routed.tables import MessagePath
 from momlint.model.topology.resolved import Topology
 from momlint.model.topology.takeover import ROLES
@@ -24,8 +24,8 @@ from momlint.prove.exemptions import ClientLosses, RouteEnds, separate_entries
 from momlint.prove.routed.cases import CutFinder, CutQuery, Ends
 from momlint.prove.routed.next_hops.routing import reached_from, walk
 from momlint.rules.failures import failed_with_targets, idle_entry, lost_client_findings
-from momlint.rules.routed.blame import blame
 from momlint.rules.routed.context import CheckContext
+from momlint.rules.routed.root_causes import blame
 from momlint.rules.routed.subjects import row as row_subject
 from momlint.source.quoting import yaml_name
 
@@ -220,7 +220,7 @@ def _unreachable_after_failover(context: CheckContext) -> Iterator[Draft]:
         by_entry.setdefault((lost.home[end], takeover[lost.home[end]].noun(ROLES[end])), []).append(lost)
     for culprit, noun, _ in _target_lists(context):
         if (culprit, noun) in by_entry:
-            yield _draft(context, culprit, noun, by_entry[culprit, noun])
+            yield _failover_draft(context, culprit, noun, by_entry[culprit, noun])
 
 
 def _blamed_end(context: CheckContext, lost: _Lost) -> int:
@@ -250,7 +250,7 @@ def _lost(context: CheckContext) -> list[_Lost]:
     ]
 
 
-def _draft(context: CheckContext, culprit: int, noun: str, lost: list[_Lost]) -> Draft:
+def _failover_draft(context: CheckContext, culprit: int, noun: str, lost: list[_Lost]) -> Draft:
     """Build the finding for the pairs that lose delivery when some clients of broker `culprit` fail over."""
     first = lost[0]
     colour = context.colour_name(first.colour)

@@ -28,7 +28,7 @@ from momlint.findings.verdict import MAX_EXEMPTIONS, EngineUse, Limit, Property,
 from momlint.model.facts.product_settings import QPID_DISTRIBUTION, ZENOH_MODE
 from momlint.model.facts.syntaxes import has_wildcards
 from momlint.model.routed.arrays import without
-from momlint.model.routed.questions import QueryUndecided
+from momlint.model.routed.queries import QueryUndecided
 from momlint.model.routed.tables import may_omit_entries
 from momlint.model.topology.load import LoadedTopology
 from momlint.model.topology.resolved import Topology

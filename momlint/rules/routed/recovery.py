@@ -36,12 +36,12 @@ from momlint.findings import LAST_RANK, Draft, RelatedDraft, Witness
 from momlint.model.routed.arrays import distinct, without
 from momlint.model.routed.blocks import DestinationBlock, LinkData
 from momlint.model.routed.excerpt import SHOWN_LOOPS, LoopSummary
-from momlint.model.routed.form import NO_HOP, NO_ROW
+from momlint.model.routed.overlay import NO_HOP, NO_ROW
 from momlint.model.topology.resolved import Tolerate
 from momlint.prove.routed.recovery.colours import MAX_COLOURS, FailedElements, count_tolerated, groups_of, tolerated
-from momlint.prove.routed.reductions import Subnetwork, few_relays, loops_of, subnetworks, summary_of, sweep
+from momlint.prove.routed.table_scans import Subnetwork, few_relays, loops_of, subnetworks, summary_of, sweep
 from momlint.rules.routed.context import CheckContext
-from momlint.rules.routed.recovery_faults import RecoveryGap
+from momlint.rules.routed.recovery_gaps import RecoveryGap
 from momlint.rules.routed.subjects import hop
 from momlint.rules.routed.subjects import row as row_subject
 from momlint.rules.routed.wording import colour_names, in_colours, other_faults, them
@@ -50,7 +50,7 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.findings import Subject
-    from momlint.prove.routed.recovery.faults import RouteFault
+    from momlint.prove.routed.recovery_faults import RouteFault
 
 
 #: The maximum number of conflicting routes to show.

@@ -22,9 +22,9 @@ from momlint.base.phrasing import arrow, counted
 from momlint.model.routed.tables import NEVER
 from momlint.prove.routed.graph.availability import Weights, weights
 from momlint.prove.routed.graph.latency import Timings
-from momlint.prove.routed.graph.orders import Order, update_order
-from momlint.prove.routed.graph.transients import MixedLoops, mixed_loops
-from momlint.prove.routed.reductions import replayed
+from momlint.prove.routed.graph.transient_loops import MixedLoops, mixed_loops
+from momlint.prove.routed.graph.update_orders import Order, update_order
+from momlint.prove.routed.table_scans import replayed
 from momlint.prove.routed.timing import subscriptions, timed
 from momlint.rules.routed.context import CheckContext
 

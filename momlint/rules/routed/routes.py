@@ -30,7 +30,7 @@ from momlint.base.phrasing import arrow, listed, phrase
 from momlint.findings import Draft, RelatedDraft, Witness
 from momlint.model.routed.arcs import with_failures
 from momlint.model.routed.arrays import distinct, without
-from momlint.model.routed.form import NO_ROW
+from momlint.model.routed.overlay import NO_ROW
 from momlint.model.routed.tables import hops_towards
 from momlint.prove.conclusions import StageValue
 from momlint.prove.routed.confirm import QueryRunner
@@ -40,8 +40,8 @@ from momlint.prove.routed.next_hops.routing import walk as follow
 from momlint.prove.routed.tolerance import path_breaking_failures
 from momlint.rules.conclusions import Conclusion
 from momlint.rules.routed import subjects
-from momlint.rules.routed.blame import Columns, RoutingCause
 from momlint.rules.routed.context import CheckContext
+from momlint.rules.routed.root_causes import Columns, RoutingCause
 from momlint.rules.routed.subjects import row as row_subject
 from momlint.rules.routed.wording import OWN_NEXT_HOP, destinations, ends_at, latent_of, no_nearer
 
@@ -97,7 +97,7 @@ def find_detour(context: CheckContext) -> Iterator[Draft]:
             context.row_place(row),
             phrase("detour", broker=context.name(location), names=listed(names), to=to, via=context.name(via)),
             label=f"the shortest path is {arrow(context.names(better))}",
-            help=_advice(context.name(via), _colour_that_needs_detour(context, shortest, location, dests)),
+            help=_detour_advice(context.name(via), _colour_that_needs_detour(context, shortest, location, dests)),
             data={
                 "broker": context.name(location),
                 "via": to,
@@ -132,7 +132,7 @@ def longer_routes(context: CheckContext) -> tuple[NDArray[np.int64], NDArray[np.
     return dests[has_detour], longer[has_detour], row_of[has_detour]
 
 
-def _advice(via: str, needed_in: str | None) -> str:
+def _detour_advice(via: str, needed_in: str | None) -> str:
     costs = "set link costs that make this path the shortest"
     if needed_in is None:
         return f"use `{via}` as next hop, or {costs}"
@@ -313,7 +313,7 @@ class SlowestUplink(StageValue):
     milliseconds: float
 
 
-def applies(context: CheckContext) -> bool:
+def has_uplink_rule(context: CheckContext) -> bool:
     """Return whether some route must hold over several uplinks, and the input that decides this is complete."""
     if not context.needs_each_uplink or not context.cutting.input_complete:
         return False
@@ -322,7 +322,7 @@ def applies(context: CheckContext) -> bool:
 
 def find_unsafe_uplink(context: CheckContext) -> Iterator[Conclusion]:
     """Yield one finding for each set of hubs that a failure separates, and one for each exceeded budget."""
-    if applies(context):
+    if has_uplink_rule(context):
         from momlint.rules.routed.uplinks import UplinkFindings
 
         findings = UplinkFindings(context, context.model, only_loops=context.checks_only_loops)

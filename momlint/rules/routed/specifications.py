@@ -13,7 +13,7 @@ from momlint.model.formulas.reading import can_check, read_spec, title
 from momlint.model.formulas.syntax import TRUE
 from momlint.model.formulas.systems import SpecError, SpecFalse, SpecTrue
 from momlint.prove.routed.graph.latency import served_ends
-from momlint.prove.routed.specifications.search import (
+from momlint.prove.routed.specification_search import (
     always_holds,
     first_violation,
     moves_of,
@@ -22,8 +22,8 @@ from momlint.prove.routed.specifications.search import (
 )
 from momlint.prove.temporal import formula_when_tolerated, how_to_limit
 from momlint.rules.conclusions import Conclusion
+from momlint.rules.premises import unmet_premise
 from momlint.rules.routed.context import CheckContext
-from momlint.rules.specifications import unmet_premise
 
 if TYPE_CHECKING:
     from momlint.model.formulas.systems import SpecTrace

@@ -161,7 +161,7 @@ class Results:
 
 def _build(loaded: LoadedTopology, request: Request) -> Routing:
     """Compute the next hops. Raises `InputTooLarge`."""
-    from momlint.rules.routed.levels import contexts_of
+    from momlint.rules.routed.service_levels import contexts_of
 
     topology = loaded.topology
     assert topology is not None
@@ -312,7 +312,7 @@ def _loops_in_other_levels(
     are several levels, these rules report only such loops for the whole context. They need a row that the user
     wrote, and violate no requirement.
     """
-    from momlint.rules.routed.levels import further_loops
+    from momlint.rules.routed.service_levels import further_loops
 
     whole = routing.whole
     if whole.checks_only_loops and traits_of(rule.code).finds_loops_across_levels and whole.has_rows:
@@ -380,9 +380,9 @@ def _check_custom_rules(routing: Routing) -> Conclusions:
     conclusions = Conclusions()
     for custom_rule in routing.request.policies:
         if routing.request.selects(custom_rule.code):
-            from momlint.rules.routed import custom as policies
+            from momlint.rules.routed import custom_rules as policies
 
-            conclusions += _run_unrelated(routing, custom_rule.code, partial(policies.find, custom_rule))
+            conclusions += _run_unrelated(routing, custom_rule.code, partial(policies.find_violations, custom_rule))
     return conclusions
 
 

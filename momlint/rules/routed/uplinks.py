@@ -12,7 +12,7 @@ from momlint.base.decimals import written
 from momlint.base.phrasing import counted, phrase
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Subject, Witness
 from momlint.model.routed.budgets import Budget, BudgetModel, UplinkGoal
-from momlint.model.routed.form import NO_ROW
+from momlint.model.routed.overlay import NO_ROW
 from momlint.prove.routed.next_hops.routing import entry
 from momlint.prove.routed.requests import UplinksRequest
 from momlint.prove.routed.uplinks.search import Example, Record, UplinkSearch

@@ -31,8 +31,8 @@ from momlint.checking import FileResult, FleetServices, Options, Tables, Unit, u
 from momlint.model.bridged.form import BridgedNetwork
 from momlint.model.routed.arcs import is_two_way, known_connected
 from momlint.model.routed.blocks import blocks
-from momlint.model.routed.form import Overlay
-from momlint.model.routed.questions import InParts, PartSolver, RoutingQuery
+from momlint.model.routed.overlay import Overlay
+from momlint.model.routed.queries import InParts, PartSolver, RoutingQuery
 from momlint.model.topology.takeover import Takeovers
 from momlint.model.units import first_file
 from momlint.prove.bridged.loops.shards import Searcher
@@ -72,7 +72,7 @@ if TYPE_CHECKING:
     from momlint.model.routed.arcs import Elements
     from momlint.model.routed.budgets import Budget, BudgetModel, BudgetQuery, Route
     from momlint.model.routed.excerpt import BlockReport
-    from momlint.model.routed.questions import Cases, DestinationQuery, DestinationReport, Survey, Verdict
+    from momlint.model.routed.queries import Cases, DestinationQuery, DestinationReport, Survey, Verdict
     from momlint.model.routed.recovery_tables import RecoveryTable
     from momlint.model.topology.resolved import Topology
     from momlint.prove.bridged.failures.screening import Risks, Screening
@@ -84,7 +84,7 @@ if TYPE_CHECKING:
     from momlint.prove.routed.budgets.paths import FoundPaths, PathQuery
     from momlint.prove.routed.cases import CutQuery
     from momlint.prove.routed.graph.latency import Timings
-    from momlint.prove.routed.reductions import SweepKind, SweepResult
+    from momlint.prove.routed.table_scans import SweepKind, SweepResult
     from momlint.rules.bridged.failures.scenarios import Failures, ScenarioPreview
     from momlint.solvers.sessions import SolverLimits
 
@@ -556,7 +556,7 @@ class Parts:
 
     def destinations(self, query: DestinationQuery) -> DestinationReport | None:
         """Compute the next hops to blocks of destinations, and check their transient loops and specifications."""
-        from momlint.model.routed.questions import DestinationReport
+        from momlint.model.routed.queries import DestinationReport
         from momlint.run.workers.routed_jobs import CheckDestinations
 
         # Scanning for loops, or checking a formula, costs about half as much as healing.

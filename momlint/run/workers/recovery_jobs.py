@@ -29,7 +29,7 @@ from momlint.model.routed.excerpt import BlockReport, Excerpt, RowGroup
 from momlint.plan.recovery.tables import planned_links
 from momlint.plan.recovery.write import write_recovery
 from momlint.prove.routed.next_hops.build import Arcs, arcs_of, failure_masks
-from momlint.prove.routed.next_hops.paths import healed_deltas, solve
+from momlint.prove.routed.next_hops.shortest_paths import healed_deltas, solve
 from momlint.prove.routed.recovery.colours import FailedElements, PlannedColour, planned_colours
 from momlint.run.workers.work import SHARD_SECONDS, BlockWork, FileWork, Runner, UnitFault, Work
 

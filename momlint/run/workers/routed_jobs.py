@@ -29,8 +29,8 @@ from momlint.base.phrasing import Phrase, phrase
 from momlint.model.routed.arcs import Elements, with_failures
 from momlint.model.routed.blocks import DestinationBlock, LinkData
 from momlint.model.routed.budgets import BudgetModel, BudgetQuery, Route
-from momlint.model.routed.form import Overlay
-from momlint.model.routed.questions import (
+from momlint.model.routed.overlay import Overlay
+from momlint.model.routed.queries import (
     Cases,
     Cut,
     DestinationQuery,
@@ -55,8 +55,8 @@ from momlint.prove.routed.confirm import QUESTION_SECONDS, in_time
 from momlint.prove.routed.destinations import check_destinations
 from momlint.prove.routed.graph.engine import GraphEngine
 from momlint.prove.routed.graph.latency import Timings, timings
-from momlint.prove.routed.reductions import SweepKind, SweepResult, sweep, undecided_sweep
 from momlint.prove.routed.requests import decide_routing
+from momlint.prove.routed.table_scans import SweepKind, SweepResult, sweep, undecided_sweep
 from momlint.run.workers.work import BlockWork, UnitFault, Work
 from momlint.solvers.routed import SmtEngine
 from momlint.solvers.routed.budgets import refuted

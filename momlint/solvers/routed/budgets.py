@@ -23,7 +23,7 @@ from momlint.base.decimals import written
 from momlint.base.errors import InternalError
 from momlint.base.rendering import template
 from momlint.model.routed.budgets import Arc, Budget, BudgetModel, BudgetQuery, PathTree, Server
-from momlint.model.routed.questions import WrongWitness
+from momlint.model.routed.queries import WrongWitness
 from momlint.solvers.choose import open_session
 from momlint.solvers.routed.script_data import ScenarioChoice, UplinkChoice, conjunction, disjunction
 from momlint.solvers.sessions import Some

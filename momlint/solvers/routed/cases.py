@@ -7,7 +7,7 @@ A working path is not enough, because routers take the cheapest paths. Each path
 
 Both become rows of ``path_lengths.smt2.j2``, with the costs and latencies of the topology.
 
-Let a solver check proofs by cases (see `momlint.model.routed.questions`), with ``cases.smt2.j2``.
+Let a solver check proofs by cases (see `momlint.model.routed.queries`), with ``cases.smt2.j2``.
 
 The search supplies only cases and paths. This module reads the links, the groups, the failover targets and ``tolerate``
 from the topology. A path that the topology does not have counts as stopped, and a branch without a case as no branch.
@@ -28,14 +28,14 @@ import numpy as np
 
 from momlint.model.routed.arcs import Elements
 from momlint.model.routed.budgets import Arc, BudgetModel, Measure
-from momlint.model.routed.questions import Backbone, Case, Cases, CutClaim, Enclosure, FailedIndices, Path, WrongWitness
+from momlint.model.routed.queries import Backbone, Case, Cases, CutClaim, Enclosure, FailedIndices, Path, WrongWitness
 from momlint.model.topology.takeover import targets_of
 from momlint.solvers.routed.budgets import check_stubs
 from momlint.solvers.routed.script_data import conjunction, disjunction
 
 if TYPE_CHECKING:
     from momlint.model.routed.budgets import BoundRow, LengthClaim
-    from momlint.model.routed.questions import Labels
+    from momlint.model.routed.queries import Labels
     from momlint.model.topology.resolved import Topology
     from momlint.model.topology.takeover import Role
 

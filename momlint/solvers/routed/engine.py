@@ -27,7 +27,7 @@ from momlint.base.phrasing import phrase
 from momlint.base.rendering import template
 from momlint.model.routed.arcs import Elements, with_failures
 from momlint.model.routed.arrays import distinct
-from momlint.model.routed.questions import Cut, QueryProved, QueryUndecided, Refuted, RoutingQuery, Survey, WrongWitness
+from momlint.model.routed.queries import Cut, QueryProved, QueryUndecided, Refuted, RoutingQuery, Survey, WrongWitness
 from momlint.model.topology.takeover import targets_of
 from momlint.model.topology.uplinks import hub_routed
 from momlint.solvers.choose import DEFAULT, has_integers, open_session
@@ -50,8 +50,8 @@ if TYPE_CHECKING:
         UplinkGoal,
         WitnessedBudgets,
     )
-    from momlint.model.routed.form import Overlay
-    from momlint.model.routed.questions import CutClaim, InParts, PartSolver, Verdict
+    from momlint.model.routed.overlay import Overlay
+    from momlint.model.routed.queries import CutClaim, InParts, PartSolver, Verdict
     from momlint.model.topology.resolved import Topology
     from momlint.solvers.routed.cases import CaseShapes
     from momlint.solvers.routed.delivery import Replays, Senders

@@ -38,12 +38,12 @@ import numpy as np
 from momlint.model.failures import Failure
 from momlint.model.routed.arrays import distinct, segment_starts
 from momlint.model.routed.budgets import Arc, Budget, BudgetModel, Server
-from momlint.model.routed.form import Packing
+from momlint.model.routed.overlay import Packing
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
-    from momlint.model.routed.form import Overlay
+    from momlint.model.routed.overlay import Overlay
     from momlint.model.topology.takeover import Role
 
 

@@ -54,7 +54,7 @@ import numpy as np
 
 from momlint.base.rendering import template
 from momlint.model.routed.arrays import ValueIndex, among, distinct, segment_starts
-from momlint.model.routed.form import NO_HOP, Packing, marked
+from momlint.model.routed.overlay import NO_HOP, Packing, marked
 from momlint.model.routed.subtrees import Subtrees, Upstream
 from momlint.solvers.routed.script_data import CutScript, PathScript, ScriptHop, ScriptMoves, SourceNodes, colour_lists
 
@@ -63,8 +63,8 @@ if TYPE_CHECKING:
 
     from numpy.typing import NDArray
 
-    from momlint.model.routed.form import Overlay
-    from momlint.model.routed.questions import RoutingQuery
+    from momlint.model.routed.overlay import Overlay
+    from momlint.model.routed.queries import RoutingQuery
 
 
 #: The approximate number of hops and deltas per script. Larger scripts are no faster, because clause learning across

@@ -29,8 +29,8 @@ from momlint.model.formulas.reading import resolve
 from momlint.model.formulas.syntax import BrokerUp, Formula, FormulaError, VariableIn, atoms, parse
 from momlint.model.formulas.vocabulary import FailoverClient, SpecVocabulary, ends_of
 from momlint.model.routed.failover_properties import takeover_properties
-from momlint.model.routed.needs import ExemptColours
-from momlint.model.routed.questions import QueryProved, QueryUndecided, Refuted
+from momlint.model.routed.queries import QueryProved, QueryUndecided, Refuted
+from momlint.model.routed.required_routes import ExemptColours
 from momlint.model.routed.tables import Moves, moves
 from momlint.solvers.nusmv import DEFAULT_MEMORY, CheckedSpec, TimedOut, find_nusmv, run
 from momlint.solvers.sessions import GaveUp
@@ -47,9 +47,9 @@ from momlint.solvers.smv_formulas import (
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
-    from momlint.model.routed.form import Overlay
-    from momlint.model.routed.forwarding_rules import Case, ForwardingRules
-    from momlint.model.routed.questions import RoutingQuery, Verdict
+    from momlint.model.routed.forwarding_rules import ForwardingRules, RuleCase
+    from momlint.model.routed.overlay import Overlay
+    from momlint.model.routed.queries import RoutingQuery, Verdict
     from momlint.model.routed.tables import MessagePath
     from momlint.solvers.nusmv import NusmvTrace
 
@@ -752,7 +752,7 @@ class SmvRules:
         self.edge_hops = [self._hop_branch(case) for case in rules.edge_hops]
         self.ties = [self._hop_branch(case) for case in rules.ties]
 
-    def _branch(self, case: Case) -> tuple[str, str]:
+    def _branch(self, case: RuleCase) -> tuple[str, str]:
         conditions = []
         for variable, values in case.conditions.items():
             names = self._symbols.colours if variable == "colour" else self._symbols.brokers
@@ -764,7 +764,7 @@ class SmvRules:
         names = [self._symbols.brokers[broker] for broker in brokers]
         return names[0] if len(names) == 1 else f"{{{', '.join(names)}}}"
 
-    def _hop_branch(self, case: Case) -> tuple[str, str]:
+    def _hop_branch(self, case: RuleCase) -> tuple[str, str]:
         condition, result = self._branch(case)
         if not self._tie_breaks or len(case.values) < 2:
             return condition, result

@@ -23,8 +23,8 @@ from momlint.model.formulas.syntax import (
 
 if TYPE_CHECKING:
     from momlint.model.formulas.vocabulary import SpecVocabulary
-    from momlint.model.routed.form import Overlay
     from momlint.model.routed.forwarding_rules import ForwardingRules
+    from momlint.model.routed.overlay import Overlay
     from momlint.model.routed.tables import Moves
 
 #: The limits of a script: its brokers, and its next hops in all colours.

@@ -23,7 +23,7 @@ import numpy as np
 
 from momlint.base.errors import InternalError
 from momlint.model.routed.arrays import among, distinct, ramp
-from momlint.model.routed.form import Keys, Packing
+from momlint.model.routed.overlay import Keys, Packing
 from momlint.solvers.routed.script_data import CutScript
 from momlint.solvers.routed.scripts import NO_ENTRY, EntryGraph
 from momlint.solvers.sessions import Every, No, Some

@@ -22,8 +22,8 @@ import numpy as np
 from momlint.model.routed.arcs import Elements, is_two_way, with_arcs, with_failures
 from momlint.model.routed.arrays import distinct
 from momlint.model.routed.blocks import blocks, towards
-from momlint.model.routed.form import Packing
-from momlint.model.routed.questions import NEVER, Cut, QueryProved, QueryUndecided, Refuted
+from momlint.model.routed.overlay import Packing
+from momlint.model.routed.queries import NEVER, Cut, QueryProved, QueryUndecided, Refuted
 from momlint.solvers.routed.engine import LeafAttachments, SmtEngine, expected_run_seconds, rlimit_of
 from momlint.solvers.routed.script_data import Fragments
 from momlint.solvers.routed.scripts import EntryGraph, template_of, walks
@@ -36,8 +36,8 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.model.routed.budgets import Budget, BudgetModel, WitnessedBudgets
-    from momlint.model.routed.form import Overlay
-    from momlint.model.routed.questions import RoutingQuery, Survey, Verdict, Witnesses
+    from momlint.model.routed.overlay import Overlay
+    from momlint.model.routed.queries import RoutingQuery, Survey, Verdict, Witnesses
     from momlint.solvers.routed.engine import SolverWorkers
     from momlint.solvers.routed.script_data import PathScript
     from momlint.solvers.sessions import SolverLimits

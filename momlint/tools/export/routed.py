@@ -11,9 +11,9 @@ from numpy.typing import NDArray
 from momlint.answers.routed.routes import Scenarios
 from momlint.model.failures import Failure, Scenario
 from momlint.model.routed.budgets import BudgetModel
-from momlint.model.routed.form import Overlay
-from momlint.model.routed.needs import Needs, placed_ends, unprotected_cuts
-from momlint.model.routed.questions import Refuted, RoutingQuery
+from momlint.model.routed.overlay import Overlay
+from momlint.model.routed.queries import Refuted, RoutingQuery
+from momlint.model.routed.required_routes import Needs, placed_ends, unprotected_cuts
 from momlint.model.topology.resolved import Colour, Tolerate, Topic, Topology
 from momlint.model.topology.takeover import split_brokers
 from momlint.prove.routed.graph.engine import GraphEngine

@@ -49,7 +49,7 @@ from momlint.tools.fixing.trials import (
 from momlint.tools.fixing.writers import CsvRows
 
 if TYPE_CHECKING:
-    from momlint.model.routed.form import Overlay
+    from momlint.model.routed.overlay import Overlay
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.resolved import Topology
     from momlint.model.topology.resolved_tables import RecoveryRow

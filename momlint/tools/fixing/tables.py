@@ -22,7 +22,7 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from momlint.base.rendering import template
-from momlint.model.routed.form import NO_HOP
+from momlint.model.routed.overlay import NO_HOP
 from momlint.prove.routed.next_hops.routing import DestinationPaths
 from momlint.solvers.sessions import SolverLimits
 

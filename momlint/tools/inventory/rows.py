@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from momlint.model.routed.arcs import NeighbourHops
-from momlint.model.routed.form import Overlay
+from momlint.model.routed.overlay import Overlay
 from momlint.model.routed.tables import NEVER
 from momlint.prove.routed.confirm import QueryRunner
 from momlint.prove.routed.graph.latency import served_ends

@@ -5,7 +5,7 @@ import json
 import pytest
 
 import momlint
-from momlint.model.routed.needs import UnprotectedEnds
+from momlint.model.routed.required_routes import UnprotectedEnds
 from tests.prove.unprotected.checking import checked
 
 

@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 from momlint.findings import Draft
-from momlint.model.routed.needs import placed
+from momlint.model.routed.required_routes import placed
 from momlint.rules.routed.failover import find_bad_takeover
 from tests.rules.routed.timed_topologies import Reference, context_of, random_text
 from tests.support.budget import seeds

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from momlint.checking import Options, lint_bytes, merge
-from momlint.prove.routed import reductions
+from momlint.prove.routed import table_scans
 from momlint.rules.routed import recovery
 from momlint.rules.routed.recovery import find_mixed_scenario_loop
 from momlint.rules.routed.reports import explain_transients
@@ -125,7 +125,7 @@ def test_no_finding_without_a_normal_colour() -> None:
 
 
 def test_cycle_that_fails_replay_is_an_internal_error(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(reductions, "closes", lambda *_: False)
+    monkeypatch.setattr(table_scans, "closes", lambda *_: False)
     options = Options(select=("MOM407", "MOM902"), sections=("transients",))
     report = merge([lint_bytes(ring("{a: [], b: [1--2]}").encode(), "x.yaml", options)], options)
     assert {finding.code for finding in report.findings} == {"MOM902"}

@@ -17,7 +17,7 @@ from hypothesis import strategies as st
 from momlint.base.phrasing import LISTED
 from momlint.checking import Options, lint_bytes, merge
 from momlint.findings import Finding
-from momlint.model.routed.questions import Cut, QueryUndecided
+from momlint.model.routed.queries import Cut, QueryUndecided
 from momlint.prove.routed.cases import CutFinder, CutQuery
 from momlint.prove.routed.graph.engine import GraphEngine
 from momlint.solvers.routed import SmtEngine

@@ -13,13 +13,13 @@ from hypothesis import strategies as st
 from momlint.checking import Options
 from momlint.model.routed.arcs import Elements
 from momlint.model.routed.blocks import DestinationBlock, LinkData
-from momlint.model.routed.form import Overlay
-from momlint.model.routed.questions import Kind, QueryProved, Refuted, RoutingQuery
+from momlint.model.routed.overlay import Overlay
+from momlint.model.routed.queries import Kind, QueryProved, Refuted, RoutingQuery
 from momlint.model.topology.takeover import FailoverTargets
 from momlint.prove.routed.graph.engine import GraphEngine
 from momlint.prove.routed.graph.latency import timings
-from momlint.prove.routed.graph.transients import mixed_loops
-from momlint.prove.routed.reductions import SweepKind, loops_of, sweep
+from momlint.prove.routed.graph.transient_loops import mixed_loops
+from momlint.prove.routed.table_scans import SweepKind, loops_of, sweep
 from momlint.run.workers import Processes, Serial, ShardLimits
 from momlint.run.workers.divided import Parts
 from momlint.run.workers.routed_jobs import blocks_of_pairs

@@ -15,7 +15,7 @@ import pytest
 from momlint.checking import FleetServices, Options, merge
 from momlint.model.recovery import read as attach
 from momlint.model.routed.excerpt import RowGroup
-from momlint.model.routed.form import Overlay
+from momlint.model.routed.overlay import Overlay
 from momlint.run.workers import recovery_jobs
 from momlint.run.workers.divided import Parts
 from momlint.run.workers.files import check_on_worker

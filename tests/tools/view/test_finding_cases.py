@@ -136,7 +136,7 @@ def test_a_sample_of_the_routes_claims_only_what_the_verdict_proves(tmp_path, mo
 
 
 def test_a_topology_that_is_too_large_to_trace_keeps_its_overview(tmp_path, monkeypatch):
-    monkeypatch.setattr("momlint.model.routed.form.MAX_ENTRIES", 10)
+    monkeypatch.setattr("momlint.model.routed.overlay.MAX_ENTRIES", 10)
     content = gather([write_estate(tmp_path, "retail", has_mistake=False)], Options(engine="graph"))
     (picture,) = content.pictures
     assert len(picture.boxes) == 7

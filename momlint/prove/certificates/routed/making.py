@@ -16,7 +16,7 @@ from numpy.typing import NDArray
 from momlint.base.errors import InputTooLarge
 from momlint.base.progress import announce_step
 from momlint.model.routed.blocks import LinkData, blocks
-from momlint.model.routed.form import NO_HOP, Keys, Overlay, limit_entries
+from momlint.model.routed.overlay import NO_HOP, Keys, Overlay, limit_entries
 from momlint.model.routed.tables import only_entries, used_entries
 from momlint.model.topology.uplinks import between_hubs, hub_routed
 from momlint.prove.certificates.digests import seen_from
@@ -36,8 +36,8 @@ from momlint.prove.certificates.routed.inputs import States, needed_cells
 from momlint.prove.routed.graph.cuts import disconnected_cells
 from momlint.prove.routed.next_hops.build import build, failure_masks
 from momlint.prove.routed.next_hops.costs import Potentials as WalkCosts
-from momlint.prove.routed.next_hops.paths import ShortestPaths, heal_in_batches, solve
 from momlint.prove.routed.next_hops.routing import with_routes
+from momlint.prove.routed.next_hops.shortest_paths import ShortestPaths, heal_in_batches, solve
 
 if TYPE_CHECKING:
     from momlint.model.topology import LoadedTopology

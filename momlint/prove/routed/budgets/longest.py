@@ -18,13 +18,13 @@ import numpy as np
 from momlint.model.failures import NOTHING_FAILED, Failure
 from momlint.model.routed import blocks
 from momlint.model.routed.budgets import Arc, BoundRow, Budget, BudgetModel, Measure, PathTree, Server
-from momlint.model.routed.form import NO_ROW
-from momlint.prove.routed.budgets.trees import Bypasses
+from momlint.model.routed.overlay import NO_ROW
+from momlint.prove.routed.budgets.reductions import Bypasses
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
-    from momlint.model.routed.form import Overlay
+    from momlint.model.routed.overlay import Overlay
     from momlint.model.topology.takeover import Role
 
 

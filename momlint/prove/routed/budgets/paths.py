@@ -36,7 +36,7 @@ from momlint.prove.routed.budgets.longest import LongPath, PathSearch, RouteCase
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
-    from momlint.model.routed.form import Overlay
+    from momlint.model.routed.overlay import Overlay
 
 
 @dataclass(slots=True)

@@ -26,7 +26,7 @@ from numpy.typing import NDArray
 from momlint.base.components import strong_components
 from momlint.model.routed.arcs import components, is_two_way, live_arcs, reach, separated
 from momlint.model.routed.arrays import distinct, ramp
-from momlint.model.routed.form import Overlay, Packing
+from momlint.model.routed.overlay import Overlay, Packing
 
 #: Dead ends count as non-transit brokers if there are at least `_MANY`, and `_SHARE` for each other broker.
 _MANY, _SHARE = 1_000, 8

@@ -49,9 +49,9 @@ from numpy.typing import NDArray
 from momlint.model.routed.arcs import Elements, connected_pairs, cut_alone, cut_pairs, separated
 from momlint.model.routed.arrays import ValueIndex, among, distinct, ramp
 from momlint.model.routed.blocks import DestinationBlock, LinkData, blocks, towards
-from momlint.model.routed.form import NO_HOP, Overlay, Packing, limit_search
-from momlint.model.routed.questions import NEVER as NEVER_ARRIVES
-from momlint.model.routed.questions import Cut, QueryProved, QueryUndecided, Refuted, RoutingQuery, Survey, Verdict
+from momlint.model.routed.overlay import NO_HOP, Overlay, Packing, limit_search
+from momlint.model.routed.queries import NEVER as NEVER_ARRIVES
+from momlint.model.routed.queries import Cut, QueryProved, QueryUndecided, Refuted, RoutingQuery, Survey, Verdict
 from momlint.model.routed.tables import NEVER, count_hops, upstream
 from momlint.prove.routed.graph.cuts import AdjacencyLists, forest, pairs_by_only_link, strong_parts, suspects
 
@@ -68,7 +68,7 @@ _ENTRIES = 1 << 21
 
 
 class GraphWitnesses:
-    """Implements `momlint.model.routed.questions.Witnesses`."""
+    """Implements `momlint.model.routed.queries.Witnesses`."""
 
     def hop_counts(self, onward: NDArray[np.int64], hops: NDArray[np.int64]) -> NDArray[np.int64]:
         """Return the total hops from each entry to its destination, or `NEVER_ARRIVES` if it does not arrive.

@@ -4,7 +4,7 @@ The latency of a path is the sum of ``latency_ms`` over its links and ``processi
 ends. A message takes the cheapest live parallel link, and ties go to the first.
 
 Values are integer multiples of a common unit, so links of 0.1 and 0.2 ms meet a budget of 0.3 ms (see
-`momlint.model.routed.form`).
+`momlint.model.routed.overlay`).
 
 Each pair is followed once in the base tables. It is followed again only in colours that change an entry on its path, or
 fail one of its links or endpoints.
@@ -34,8 +34,8 @@ from momlint.model.failures import Move
 from momlint.model.routed.arcs import NeighbourHops
 from momlint.model.routed.arrays import ValueIndex, distinct, ramp, segment_starts
 from momlint.model.routed.blocks import LinkData
-from momlint.model.routed.form import NO_HOP, NO_ROW, Overlay, Packing, in_common_unit, marked
-from momlint.model.routed.needs import placed
+from momlint.model.routed.overlay import NO_HOP, NO_ROW, Overlay, Packing, in_common_unit, marked
+from momlint.model.routed.required_routes import placed
 from momlint.model.routed.tables import NEVER
 from momlint.model.topology.takeover import ROLES, Takeovers, server_of
 from momlint.prove.routed.next_hops.routing import path_steps, walk, with_routes

@@ -25,7 +25,7 @@ from numpy.typing import NDArray
 
 from momlint.model.routed.arcs import NeighbourHops, failed_arcs, failed_hops
 from momlint.model.routed.arrays import ValueIndex, among, distinct
-from momlint.model.routed.form import (
+from momlint.model.routed.overlay import (
     NO_HOP,
     NO_ROW,
     Keys,
@@ -35,12 +35,12 @@ from momlint.model.routed.form import (
     limit_scenarios,
     marked,
 )
-from momlint.model.routed.needs import Needs
+from momlint.model.routed.required_routes import Needs
 from momlint.model.topology.static_rows import hidden_rows, rows_naming
 from momlint.model.topology.uplinks import hub_routed
-from momlint.prove.routed.next_hops.paths import ShortestPaths, healed_deltas, solve
 from momlint.prove.routed.next_hops.routing import entries as entries_of
 from momlint.prove.routed.next_hops.routing import with_routes
+from momlint.prove.routed.next_hops.shortest_paths import ShortestPaths, healed_deltas, solve
 
 if TYPE_CHECKING:
     from momlint.model.topology.resolved import Link, Topology

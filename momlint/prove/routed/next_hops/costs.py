@@ -41,11 +41,11 @@ from momlint.model.routed.arcs import NeighbourHops, live_arcs
 from momlint.model.routed.arrays import ValueIndex, distinct, run_numbers, segment_starts
 from momlint.model.routed.blocks import DeadHops, DestinationBlock, LinkData
 from momlint.model.routed.blocks import towards as columns_towards
-from momlint.model.routed.form import NO_HOP, ExactCosts, Overlay, exact_costs
+from momlint.model.routed.overlay import NO_HOP, ExactCosts, Overlay, exact_costs
 from momlint.model.routed.subtrees import Subtrees, Upstream
 from momlint.model.routed.tables import hops_towards, only_along, sum_along, upstream
-from momlint.prove.routed.next_hops.paths import are_least, towards
 from momlint.prove.routed.next_hops.routing import cheapest_live_arcs, entries
+from momlint.prove.routed.next_hops.shortest_paths import are_least, towards
 
 #: Limits on memory: the entries that one batch tests for a cheaper hop, and the elements of one temporary array.
 _SUSPECTS, _BLOCK = 1 << 13, 1 << 18
@@ -55,7 +55,7 @@ def longer_entries(overlay: Overlay, colour: int, dests: NDArray[np.int64]) -> N
     """Return a mask (bool[len(dests), loc]) of the entries that deliver but leave the shortest paths in `colour`.
 
     A hop from u to v towards d is on a shortest path exactly when
-    ``cost(u, v) + D(v, d) = D(u, d)``; costs are compared exactly (see `momlint.model.routed.form`).
+    ``cost(u, v) + D(v, d) = D(u, d)``; costs are compared exactly (see `momlint.model.routed.overlay`).
     """
     n = overlay.n
     live = live_arcs(overlay, colour)

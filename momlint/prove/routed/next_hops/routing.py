@@ -26,9 +26,9 @@ from numpy.typing import NDArray
 from momlint.base.progress import announce_step
 from momlint.model.routed.arcs import NeighbourHops, dead_arcs, live_arcs
 from momlint.model.routed.arrays import distinct
-from momlint.model.routed.form import NO_HOP, NO_ROW, Overlay, exact_costs, limit_entries, partial_table
+from momlint.model.routed.overlay import NO_HOP, NO_ROW, Overlay, exact_costs, limit_entries, partial_table
 from momlint.model.routed.tables import NEVER, MessagePath
-from momlint.prove.routed.next_hops.paths import healed_deltas, solve
+from momlint.prove.routed.next_hops.shortest_paths import healed_deltas, solve
 
 Brokers: TypeAlias = "Sequence[int] | NDArray[np.integer]"
 

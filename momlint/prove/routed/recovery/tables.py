@@ -19,7 +19,7 @@ from numpy.typing import NDArray
 
 from momlint.model.routed.arrays import among, complement, distinct, gather, ramp, starts_of
 from momlint.model.routed.excerpt import MAX_EXPANDED
-from momlint.model.routed.form import NO_HOP, NO_ROW, Keys, Packing
+from momlint.model.routed.overlay import NO_HOP, NO_ROW, Keys, Packing
 from momlint.model.routed.recovery_tables import RecoveryTable
 
 

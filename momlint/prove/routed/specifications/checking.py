@@ -47,13 +47,13 @@ from momlint.model.formulas.syntax import (
 )
 from momlint.model.formulas.systems import SpecError, SpecFalse, SpecResult, SpecTrue, SpecUndecided
 from momlint.model.formulas.vocabulary import SpecVocabulary
-from momlint.prove.routed.specifications.formulas import by_topic, colour_classes, with_colour
-from momlint.prove.routed.specifications.paths import Lasso, PathValues, TracedMessage, trace_of
+from momlint.prove.routed.specifications.path_model import by_topic, colour_classes, with_colour
+from momlint.prove.routed.specifications.traces import Lasso, PathValues, TracedMessage, trace_of
 from momlint.prove.routed.uplinks.walks import RouteEnd, RouteGroup, WalkSearch, brokers_of
 
 if TYPE_CHECKING:
     from momlint.model.formulas.systems import SpecTrace
-    from momlint.model.routed.form import Overlay
+    from momlint.model.routed.overlay import Overlay
     from momlint.model.routed.tables import Moves
     from momlint.prove.routed.budgets.longest import Choices
 
@@ -83,7 +83,7 @@ def decide_spec(
     formula, model = read
     try:
         if model == "overlay":
-            from momlint.prove.routed.specifications.formulas import decide_walks
+            from momlint.prove.routed.specifications.path_model import decide_walks
 
             is_client = None if walks is None else walks.is_client
             result = decide_walks(overlay, names, formula, deadline, moves, is_client, dests)

@@ -10,7 +10,7 @@ skipped if an end has no working broker, or if ``unprotected`` lets the failure 
 
 Omits the destinations of a specification that two earlier twins stand for.
 
-Exchanging two twins maps each path to an equivalent one (see `momlint.prove.routed.budgets.trees`). If no formula
+Exchanging two twins maps each path to an equivalent one (see `momlint.prove.routed.budgets.reductions`). If no formula
 tells them apart, a counterexample with a later twin as its destination has an earlier image. Two twins remain, because
 one of them may be the source.
 """
@@ -32,21 +32,21 @@ from momlint.model.formulas.syntax import TRUE, Atom, BrokerUp, Formula, Same, T
 from momlint.model.formulas.vocabulary import ExemptMessages, SpecVocabulary
 from momlint.model.routed.arcs import Elements, connected_pairs, cut_pairs, with_failures
 from momlint.model.routed.budgets import BudgetModel
-from momlint.model.routed.needs import unprotected_cuts
+from momlint.model.routed.required_routes import unprotected_cuts
 from momlint.model.topology.takeover import ROLES, Role, targets_of
 from momlint.prove.routed.budgets.longest import Choices
-from momlint.prove.routed.budgets.trees import classes_of
+from momlint.prove.routed.budgets.reductions import classes_of
 from momlint.prove.routed.cases import CutFinder, CutQuery, FailureSearch
 from momlint.prove.routed.recovery.colours import MAX_IMPLIED, always_takes_shortest_paths
 from momlint.prove.routed.specifications.checking import demands_of, holds_for_any_length, violating_path
-from momlint.prove.routed.specifications.formulas import by_topic
-from momlint.prove.routed.specifications.paths import Lasso, TracedMessage, trace_of
+from momlint.prove.routed.specifications.path_model import by_topic
+from momlint.prove.routed.specifications.traces import Lasso, TracedMessage, trace_of
 from momlint.prove.routed.uplinks.walks import Attachment, UplinkPath, WalkSearch, brokers_of
 from momlint.solvers.sessions import GaveUp
 
 if TYPE_CHECKING:
     from momlint.model.formulas.systems import SpecTrace
-    from momlint.model.routed.form import Overlay
+    from momlint.model.routed.overlay import Overlay
     from momlint.model.topology.resolved import Topology
 
 

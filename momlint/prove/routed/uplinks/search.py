@@ -29,7 +29,7 @@ import numpy as np
 from momlint.model.failures import NOTHING_FAILED, Failure, overruns_of
 from momlint.model.routed.arcs import Elements
 from momlint.model.routed.budgets import Arc, Budget, BudgetModel, Measure
-from momlint.model.routed.questions import CutClaim
+from momlint.model.routed.queries import CutClaim
 from momlint.model.topology.resolved import Topic
 from momlint.model.topology.takeover import Role
 from momlint.model.topology.uplinks import required_topics, topics_with_several_uplinks
@@ -50,7 +50,7 @@ from momlint.prove.routed.uplinks.walks import (
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
-    from momlint.model.routed.form import Overlay
+    from momlint.model.routed.overlay import Overlay
     from momlint.model.topology.resolved import Topology
 
 

@@ -29,12 +29,12 @@ from momlint.model.routed.budgets import Arc, BudgetModel, Measure
 from momlint.model.topology.takeover import Role
 from momlint.model.topology.uplinks import has_client_edges
 from momlint.prove.routed.budgets.longest import Choices, PathSearch, Towards, first_colour
-from momlint.prove.routed.budgets.trees import classes_of
+from momlint.prove.routed.budgets.reductions import classes_of
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
-    from momlint.model.routed.form import Overlay
+    from momlint.model.routed.overlay import Overlay
     from momlint.model.topology.resolved import Topology
 
 

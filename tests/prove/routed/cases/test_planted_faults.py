@@ -3,7 +3,7 @@
 import pytest
 
 import momlint
-from momlint.model.routed.questions import Case, Path
+from momlint.model.routed.queries import Case, Path
 from momlint.model.topology import takeover
 from momlint.prove.routed import cases, listed_failures
 from momlint.prove.routed.budgets import lengths

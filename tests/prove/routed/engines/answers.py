@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from momlint.model.routed.questions import Refuted, Verdict
+from momlint.model.routed.queries import Refuted, Verdict
 
 
 def failing(verdict: Verdict) -> list[int]:

@@ -1,6 +1,6 @@
 """Locates faults by splitting each broken path into hops and checking every hop with an engine.
 
-`momlint.rules.routed.blame` reads the fault from the tables instead. This test-only method finds the same
+`momlint.rules.routed.root_causes` reads the fault from the tables instead. This test-only method finds the same
 link or broker independently.
 """
 
@@ -12,14 +12,14 @@ from typing import TYPE_CHECKING, Literal
 
 import numpy as np
 
-from momlint.model.routed.form import NO_HOP
-from momlint.model.routed.questions import QueryProved, QueryUndecided, Refuted, RoutingQuery
+from momlint.model.routed.overlay import NO_HOP
+from momlint.model.routed.queries import QueryProved, QueryUndecided, Refuted, RoutingQuery
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
-    from momlint.model.routed.form import Overlay
-    from momlint.model.routed.questions import Engine
+    from momlint.model.routed.overlay import Overlay
+    from momlint.model.routed.queries import Engine
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,8 +82,8 @@ def _link(a: int, b: int) -> tuple[int, int]:
 
 def _hops(overlay: Overlay, failing: NDArray[np.int64]) -> set[tuple[int, int]]:
     """Return the hops on the paths of all failing pairs of one colour."""
-    from momlint.prove.routed.next_hops.paths import solve
     from momlint.prove.routed.next_hops.routing import entry
+    from momlint.prove.routed.next_hops.shortest_paths import solve
 
     n = overlay.n
     shortest = solve(n, overlay.arc_tail, overlay.arc_head, overlay.arc_cost).next

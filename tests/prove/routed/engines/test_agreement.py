@@ -9,8 +9,8 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from momlint.model.routed.form import Overlay
-from momlint.model.routed.questions import RoutingQuery
+from momlint.model.routed.overlay import Overlay
+from momlint.model.routed.queries import RoutingQuery
 from momlint.prove.routed.graph.engine import GraphEngine
 from momlint.solvers.routed import SmtEngine
 from tests.prove.routed.engines.answers import failing

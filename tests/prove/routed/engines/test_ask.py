@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 
 from momlint.checking import Options, lint_bytes, merge
-from momlint.model.routed.form import Overlay
-from momlint.model.routed.questions import QueryProved, QueryUndecided, Refuted, RoutingQuery, Verdict
+from momlint.model.routed.overlay import Overlay
+from momlint.model.routed.queries import QueryProved, QueryUndecided, Refuted, RoutingQuery, Verdict
 from momlint.prove.routed.confirm import QueryRunner
 from tests.support.strategies import L, make_overlay
 

@@ -15,11 +15,11 @@ from hypothesis import strategies as st
 from momlint.model.formulas.reading import read_spec
 from momlint.model.formulas.systems import SpecError, SpecFalse, SpecTrue
 from momlint.model.formulas.vocabulary import SpecVocabulary, TopicEnds
-from momlint.model.routed.form import Overlay
+from momlint.model.routed.overlay import Overlay
 from momlint.model.routed.tables import moves
 from momlint.prove.routed.forwarding_rules import forwarding_rules
 from momlint.prove.routed.specifications.checking import decide_spec
-from momlint.prove.routed.specifications.formulas import PathChecker
+from momlint.prove.routed.specifications.path_model import PathChecker
 from momlint.solvers.nusmv import run
 from momlint.solvers.routed.engine import SmtEngine
 from momlint.solvers.routed.smv import OwnSpec, render_overlay

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from momlint.model.routed.questions import Cut, QueryProved, QueryUndecided
+from momlint.model.routed.queries import Cut, QueryProved, QueryUndecided
 from momlint.model.topology.resolved import Tolerate
 from momlint.prove.routed.graph.cuts import AdjacencyLists, forest, immediate_dominators, strong_parts, suspects
 from momlint.prove.routed.graph.engine import GraphEngine

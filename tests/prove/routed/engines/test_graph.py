@@ -11,7 +11,7 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from momlint.model.routed.questions import QueryProved, Refuted, RoutingQuery
+from momlint.model.routed.queries import QueryProved, Refuted, RoutingQuery
 from momlint.model.routed.tables import count_hops, usable_hops
 from momlint.prove.routed.graph import engine as module
 from momlint.prove.routed.graph.engine import GraphEngine

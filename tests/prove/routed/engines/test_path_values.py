@@ -5,7 +5,7 @@ from itertools import permutations
 import pytest
 
 from momlint.model.formulas.syntax import BooleanOperation, Not, TemporalOperation, VariableIn
-from momlint.prove.routed.specifications.paths import Lasso, PathValues
+from momlint.prove.routed.specifications.traces import Lasso, PathValues
 
 AT_0 = VariableIn("loc", frozenset({0}))
 AT_0_OR_1 = VariableIn("loc", frozenset({0, 1}))

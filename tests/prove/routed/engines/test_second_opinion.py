@@ -4,10 +4,10 @@ import pytest
 
 import momlint
 from momlint.model.routed import budgets
-from momlint.model.routed.needs import placed
+from momlint.model.routed.required_routes import placed
 from momlint.model.topology.takeover import FailoverTargets
 from momlint.prove.routed import cases, listed_failures, tolerance
-from momlint.prove.routed.budgets import trees
+from momlint.prove.routed.budgets import reductions
 from momlint.prove.routed.budgets.longest import Choices
 from momlint.prove.routed.graph import engine as stubs
 from momlint.prove.routed.graph import latency
@@ -94,7 +94,7 @@ BUGS = {
         PARALLEL,
         (tolerance, "_failures_of_whole_hops", lambda *_: []),
     ),
-    "all leaves are twins": (LEAVES, (trees, "classes_of", lambda _: [0, 1, 2, 2])),
+    "all leaves are twins": (LEAVES, (reductions, "classes_of", lambda _: [0, 1, 2, 2])),
     "budgets need no failures": (LEAVES, (cases.FailureSearch, "stopping", lambda *_: [])),
     "every broker is a leaf": (
         TIED,

@@ -20,8 +20,8 @@ from pysmt.environment import Environment
 from pysmt.smtlib.parser import SmtLibParser
 
 from momlint.base.errors import UsageError
-from momlint.model.routed.form import NO_HOP, Overlay
-from momlint.model.routed.questions import QueryProved, QueryUndecided, Refuted, RoutingQuery, Verdict
+from momlint.model.routed.overlay import NO_HOP, Overlay
+from momlint.model.routed.queries import QueryProved, QueryUndecided, Refuted, RoutingQuery, Verdict
 from momlint.solvers import with_z3
 from momlint.solvers.routed import SmtEngine, expected_seconds, render, traps
 from momlint.solvers.routed.scripts import sections_of

@@ -7,8 +7,8 @@ from collections import deque
 
 import pytest
 
-from momlint.model.routed.form import NO_HOP, Overlay
-from momlint.model.routed.questions import QueryProved, Refuted, RoutingQuery, Verdict
+from momlint.model.routed.overlay import NO_HOP, Overlay
+from momlint.model.routed.queries import QueryProved, Refuted, RoutingQuery, Verdict
 from momlint.prove.routed.graph.engine import GraphEngine
 from momlint.solvers.routed import SmtEngine
 from momlint.solvers.routed import scripts as encode

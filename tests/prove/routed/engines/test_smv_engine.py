@@ -9,7 +9,7 @@ from hypothesis import given, settings
 from momlint.base.errors import UsageError
 from momlint.model.formulas.systems import SpecFalse, SpecTrue
 from momlint.model.formulas.vocabulary import SpecVocabulary
-from momlint.model.routed.questions import QueryProved, QueryUndecided, Refuted, RoutingQuery
+from momlint.model.routed.queries import QueryProved, QueryUndecided, Refuted, RoutingQuery
 from momlint.prove.routed.graph.engine import GraphEngine
 from momlint.prove.routed.next_hops.routing import walk
 from momlint.prove.routed.specifications.checking import decide_spec

@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 
 from momlint.base.errors import UsageError
 from momlint.model.formulas.vocabulary import SpecVocabulary, TopicEnds
-from momlint.model.routed.form import Overlay
+from momlint.model.routed.overlay import Overlay
 from momlint.model.topology.takeover import FailoverTargets
 from momlint.solvers.nusmv import run
 from momlint.solvers.routed.smv import OwnSpec, render_addresses, render_overlay, render_takeover

@@ -10,8 +10,8 @@ from momlint.model.formulas.syntax import parse
 from momlint.model.formulas.systems import SpecFalse, SpecTrue
 from momlint.model.formulas.vocabulary import SpecVocabulary, names_of
 from momlint.model.routed.failover_properties import takeover_properties
-from momlint.model.routed.form import Overlay
-from momlint.model.routed.questions import QueryProved, Refuted
+from momlint.model.routed.overlay import Overlay
+from momlint.model.routed.queries import QueryProved, Refuted
 from momlint.model.routed.tables import moves
 from momlint.model.topology import Topology, load_source
 from momlint.prove.routed.graph.engine import GraphEngine

@@ -12,8 +12,8 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from momlint.model.routed.arcs import Elements
-from momlint.model.routed.form import Overlay
-from momlint.model.routed.questions import NEVER, Cut, QueryProved, Refuted
+from momlint.model.routed.overlay import Overlay
+from momlint.model.routed.queries import NEVER, Cut, QueryProved, Refuted
 from momlint.prove.routed.confirm import QueryRunner
 from momlint.prove.routed.graph.engine import GraphEngine, GraphWitnesses
 from momlint.prove.routed.requests import Decide, EngineRequest, SinglePointsRequest

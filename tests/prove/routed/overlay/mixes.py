@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from itertools import product
 
-from momlint.model.routed.form import Overlay
-from momlint.prove.routed.graph.transients import Phase
+from momlint.model.routed.overlay import Overlay
+from momlint.prove.routed.graph.transient_loops import Phase
 from tests.support.oracles import Oracle
 from tests.support.strategies import F, make_overlay
 

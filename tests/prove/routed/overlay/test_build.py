@@ -5,7 +5,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from momlint.model.routed.form import NO_HOP, NO_ROW
+from momlint.model.routed.overlay import NO_HOP, NO_ROW
 from momlint.model.routed.tables import next_hops
 from momlint.model.topology.resolved import Link
 from momlint.prove.routed.next_hops.build import build_overlay

@@ -3,7 +3,7 @@ from __future__ import annotations
 import numpy as np
 import pytest
 
-from momlint.model.routed.form import exact_costs
+from momlint.model.routed.overlay import exact_costs
 
 
 def test_decimal_costs_are_exact():

@@ -9,9 +9,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from momlint.model.routed.form import NO_HOP
-from momlint.prove.routed.next_hops import paths as module
-from momlint.prove.routed.next_hops.paths import Healed, heal_in_batches, healed_deltas, solve
+from momlint.model.routed.overlay import NO_HOP
+from momlint.prove.routed.next_hops import shortest_paths as module
+from momlint.prove.routed.next_hops.shortest_paths import Healed, heal_in_batches, healed_deltas, solve
 from tests.support.budget import SCALE
 from tests.support.oracles import Oracle
 from tests.support.strategies import F, L, make_overlay, overlays

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from momlint.model.routed.form import Keys, Packing
+from momlint.model.routed.overlay import Keys, Packing
 from tests.support.paths import CHECKOUT
 
 PACKAGE = CHECKOUT / "momlint"
@@ -67,14 +67,14 @@ def test_no_brokers() -> None:
 #: The certificate checker must share no code with the engines. The other modules compute values that are not keys: loop
 #: positions, automaton states, work units and decimals.
 WITH_ARITHMETIC_OF_THEIR_OWN = {
-    "model/routed/form.py",
+    "model/routed/overlay.py",
     "prove/certificates/routed/form.py",
     "prove/certificates/routed/checker.py",
     "prove/certificates/routed/checker.py",
-    "prove/routed/specifications/formulas.py",
-    "prove/routed/specifications/paths.py",
-    "prove/routed/specifications/formulas.py",
-    "prove/routed/specifications/formulas.py",
+    "prove/routed/specifications/path_model.py",
+    "prove/routed/specifications/traces.py",
+    "prove/routed/specifications/path_model.py",
+    "prove/routed/specifications/path_model.py",
     "rules/routed/reports.py",
     # sequence numbers that wrap, and ends of an interface
     "rules/protocols/flooding/explore.py",

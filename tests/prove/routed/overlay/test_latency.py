@@ -10,7 +10,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from momlint.model.routed.form import Overlay
+from momlint.model.routed.overlay import Overlay
 from momlint.model.topology.takeover import FailoverTargets
 from momlint.prove.routed.graph.latency import Timings, timings
 from tests.support.budget import SCALE

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from momlint.findings import Affected, Place
 from momlint.model.routed.arrays import distinct
-from momlint.model.routed.needs import Needs
+from momlint.model.routed.required_routes import Needs
 from momlint.model.topology.resolved import Topic
 from momlint.prove.routed.places import TopicNames
 

@@ -8,9 +8,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from momlint.model.routed.form import Overlay
-from momlint.prove.routed.graph.orders import Order, Precedence, update_order
-from momlint.prove.routed.graph.transients import Core, Phase, mixed_loops
+from momlint.model.routed.overlay import Overlay
+from momlint.prove.routed.graph.transient_loops import Core, Phase, mixed_loops
+from momlint.prove.routed.graph.update_orders import Order, Precedence, update_order
 from tests.prove.routed.overlay.mixes import Mixes, ring_of, ring_to_zero
 from tests.support.budget import SCALE
 from tests.support.strategies import overlays, scrambles

@@ -9,9 +9,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from momlint.model.routed.form import NO_HOP
-from momlint.prove.routed.next_hops import paths
-from momlint.prove.routed.next_hops.paths import solve
+from momlint.model.routed.overlay import NO_HOP
+from momlint.prove.routed.next_hops import shortest_paths
+from momlint.prove.routed.next_hops.shortest_paths import solve
 from tests.support.budget import SCALE
 from tests.support.oracles import Oracle
 from tests.support.strategies import L, make_overlay, overlays
@@ -37,7 +37,7 @@ def agrees(overlay) -> None:
 @settings(max_examples=30 * SCALE, deadline=None)
 @given(overlays(max_colours=1, max_damage=0), st.booleans())
 def test_shortest_paths_match_exact_bellman_ford(case, large):
-    with mock.patch.object(paths, "_RUSTWORKX_FROM", 0 if large else 10**9):
+    with mock.patch.object(shortest_paths, "_RUSTWORKX_FROM", 0 if large else 10**9):
         agrees(case.overlay)
 
 
@@ -48,8 +48,8 @@ def test_shortest_paths_to_selected_destinations(case, rng):
     o = case.overlay
     dests = sorted(rng.sample(range(o.n), rng.randint(0, max(o.n // 2, 1))))
     exact, expected = Oracle(o).shortest(0)
-    whole, hop = paths.towards(o.n, o.arc_tail, o.arc_head, o.arc_cost, o.transit, np.array(dests, np.int64))
-    costs = paths.exact_costs(o.n, o.arc_cost)
+    whole, hop = shortest_paths.towards(o.n, o.arc_tail, o.arc_head, o.arc_cost, o.transit, np.array(dests, np.int64))
+    costs = shortest_paths.exact_costs(o.n, o.arc_cost)
     assert hop.tolist() == [[expected.get((d, u), NO_HOP) for u in range(o.n)] for d in dests]
     assert costs.as_float(whole).tolist() == [
         [float(exact[d, u]) if (d, u) in exact else float("inf") for u in range(o.n)] for d in dests
@@ -59,7 +59,7 @@ def test_shortest_paths_to_selected_destinations(case, rng):
 @settings(max_examples=50 * SCALE, deadline=None)
 @given(overlays(max_colours=1, max_damage=0), st.integers(1, 7))
 def test_block_size_does_not_change_the_result(case, block):
-    with mock.patch.object(paths, "_BLOCK", block):
+    with mock.patch.object(shortest_paths, "_BLOCK", block):
         agrees(case.overlay)
 
 
@@ -67,7 +67,7 @@ def test_block_size_does_not_change_the_result(case, block):
 def test_decimal_sums_tie(large):
     # The paths via 1, via 2 and direct all cost exactly 0.3, although not as floats. Broker 1 wins the tie.
     links = [L(0, 1, 0.1), L(1, 3, 0.2), L(0, 2, 0.2), L(2, 3, 0.1), L(0, 3, 0.3)]
-    with mock.patch.object(paths, "_RUSTWORKX_FROM", 0 if large else 10**9):
+    with mock.patch.object(shortest_paths, "_RUSTWORKX_FROM", 0 if large else 10**9):
         distance, hop = solved(make_overlay(4, links))
     assert distance[3, 0] == 0.3
     assert hop[3, 0] == 1

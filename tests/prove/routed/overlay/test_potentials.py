@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 
 from momlint.model.routed.arrays import Finder
 from momlint.model.routed.blocks import LinkData, blocks
-from momlint.model.routed.form import NO_HOP, Overlay
+from momlint.model.routed.overlay import NO_HOP, Overlay
 from momlint.prove.routed.next_hops.costs import Potentials, dead_base_entries
 from tests.support.budget import SCALE
 from tests.support.strategies import overlays, scrambles

@@ -6,11 +6,11 @@ import numpy as np
 import pytest
 
 import momlint
-from momlint.model.routed.form import NO_HOP
+from momlint.model.routed.overlay import NO_HOP
 from momlint.prove.routed.next_hops import routing
 from momlint.prove.routed.next_hops.build import build_overlay
 from momlint.prove.routed.next_hops.routing import entry, with_routes
-from momlint.prove.routed.reductions import may_relay
+from momlint.prove.routed.table_scans import may_relay
 from tests.reference.routed import RoutedNetwork
 from tests.reference.routed_answers import declared_scenarios, first_hops
 from tests.reference.routed_generator import random_topology

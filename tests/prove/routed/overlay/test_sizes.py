@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 import momlint
-from momlint.model.routed import form
+from momlint.model.routed import overlay
 
 TOPICS = "topics: {t: {publishers: [e1], subscribers: [e2]}}\n"
 BROADCAST = "topics: {t: {publishers: ['e*'], subscribers: ['e*']}}\n"
@@ -28,7 +28,7 @@ def star(edges, rest="", transit="true"):
     ],
 )
 def test_a_check_names_the_limit(monkeypatch, limit, rest, reason, advice):
-    monkeypatch.setattr(form, limit, 10)
+    monkeypatch.setattr(overlay, limit, 10)
     report = momlint.check_text(star(10, rest), engine="graph")
     (finding,) = report.findings
     assert (finding.code, report.verdict.status) == ("MOM901", "undecided")
@@ -38,7 +38,7 @@ def test_a_check_names_the_limit(monkeypatch, limit, rest, reason, advice):
 
 @pytest.mark.usefixtures("empty_folder")
 def test_another_command_stops_with_the_reason(run, monkeypatch):
-    monkeypatch.setattr(form, "MAX_ENTRIES", 10)
+    monkeypatch.setattr(overlay, "MAX_ENTRIES", 10)
     Path("t.yaml").write_text(star(10, TOPICS))
     status, _, error = run("render", "t.yaml", "--to", "smv")
     assert status == 2
@@ -48,8 +48,8 @@ def test_another_command_stops_with_the_reason(run, monkeypatch):
 @pytest.mark.slow
 @pytest.mark.parametrize("transit", ["true", "false"])
 def test_a_star_needs_no_search_through_its_edges(monkeypatch, transit):
-    monkeypatch.setattr(form, "MAX_SEARCHED", 10)
-    monkeypatch.setattr(form, "MAX_ENTRIES", 10)
+    monkeypatch.setattr(overlay, "MAX_SEARCHED", 10)
+    monkeypatch.setattr(overlay, "MAX_ENTRIES", 10)
     report = momlint.check_text(star(1000, TOPICS + "failures: {tolerate: {links: 1}}", transit), engine="graph")
     found = {(finding.code, *finding.witness.cut) for finding in report.findings}
     assert found == {("MOM501", "hub"), ("MOM502", "hub--e1"), ("MOM502", "hub--e2")}

@@ -5,7 +5,7 @@ from random import Random
 import numpy as np
 import pytest
 
-from momlint.model.routed.form import NO_HOP
+from momlint.model.routed.overlay import NO_HOP
 from momlint.model.routed.subtrees import Subtrees, Upstream
 from tests.support.budget import seeds
 

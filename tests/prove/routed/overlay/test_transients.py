@@ -8,8 +8,8 @@ import numpy as np
 import pytest
 from hypothesis import given, settings
 
-from momlint.model.routed.form import Overlay
-from momlint.prove.routed.graph.transients import Phase, closes, mixed_loops
+from momlint.model.routed.overlay import Overlay
+from momlint.prove.routed.graph.transient_loops import Phase, closes, mixed_loops
 from tests.prove.routed.overlay.mixes import Mixes, ring_of, ring_to_zero
 from tests.support.budget import SCALE
 from tests.support.strategies import F, L, make_overlay, overlays, scrambles
@@ -113,7 +113,7 @@ def test_blocks_do_not_change_the_answer(monkeypatch: pytest.MonkeyPatch) -> Non
     assert whole.size > 50
     for block, run in product((1, 100, 1 << 20), (1, 3, 17)):
         monkeypatch.setattr("momlint.model.routed.blocks._BLOCK", block)
-        monkeypatch.setattr("momlint.prove.routed.graph.transients._RUN", run)
+        monkeypatch.setattr("momlint.prove.routed.graph.transient_loops._RUN", run)
         small = mixed_loops(overlay)
         assert small.columns.tolist() == whole.columns.tolist()
         assert [small.cycle(i) for i in range(small.size)] == [whole.cycle(i) for i in range(whole.size)]

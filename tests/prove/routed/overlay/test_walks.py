@@ -7,11 +7,11 @@ import pytest
 from hypothesis import given, settings
 
 from momlint.model.routed.arcs import NeighbourHops
-from momlint.model.routed.form import NO_HOP, NO_ROW, exact_costs
+from momlint.model.routed.overlay import NO_HOP, NO_ROW, exact_costs
 from momlint.model.routed.tables import NEVER, MessagePath, count_hops, usable_hops
 from momlint.prove.routed.next_hops.build import build_overlay
-from momlint.prove.routed.next_hops.paths import solve
 from momlint.prove.routed.next_hops.routing import live_arc, measure, path_steps, walk
+from momlint.prove.routed.next_hops.shortest_paths import solve
 from tests.prove.routed.overlay.samples import SIX_LINKS, SIX_TABLES, make_topology
 from tests.support.budget import SCALE
 from tests.support.oracles import Oracle

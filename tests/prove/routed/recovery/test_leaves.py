@@ -19,8 +19,8 @@ from momlint.model.recovery.defaults import expand_defaults, table_with_defaults
 from momlint.model.recovery.read import list_pieces, read_destinations
 from momlint.model.routed import tables
 from momlint.model.routed.budgets import BudgetModel
-from momlint.model.routed.form import Overlay
-from momlint.model.routed.questions import Refuted, RoutingQuery
+from momlint.model.routed.overlay import Overlay
+from momlint.model.routed.queries import Refuted, RoutingQuery
 from momlint.model.routed.recovery_tables import FileRows
 from momlint.model.topology import Topology, load_source
 from momlint.plan.recovery.tables import plan, short_tables
@@ -28,7 +28,7 @@ from momlint.plan.recovery.write import short_yaml_rows
 from momlint.prove.routed.budgets.longest import PathSearch, Towards
 from momlint.prove.routed.graph.cuts import disconnected_pairs
 from momlint.prove.routed.graph.engine import GraphEngine
-from momlint.prove.routed.graph.transients import mixed_loops
+from momlint.prove.routed.graph.transient_loops import mixed_loops
 from momlint.prove.routed.next_hops.build import build_overlay
 from momlint.prove.routed.next_hops.costs import Potentials
 from momlint.prove.routed.requests import decide_routing

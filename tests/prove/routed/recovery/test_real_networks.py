@@ -10,7 +10,7 @@ import numpy as np
 import pytest
 import topohub
 
-from momlint.model.routed.form import NO_HOP
+from momlint.model.routed.overlay import NO_HOP
 from momlint.model.routed.tables import next_hops
 from momlint.model.topology.resolved import Tolerate, Topology
 from momlint.plan.recovery.tables import plan

@@ -10,7 +10,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from momlint.model.routed.form import NO_HOP, NO_ROW
+from momlint.model.routed.overlay import NO_HOP, NO_ROW
 from momlint.model.routed.recovery_tables import RecoveryTable, table_of_rows
 from momlint.model.topology.resolved import Tolerate
 from momlint.model.topology.resolved_tables import RecoveryRow

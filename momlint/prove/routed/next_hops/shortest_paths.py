@@ -37,7 +37,7 @@ from numpy.typing import NDArray
 from momlint.base.progress import announce_step
 from momlint.model.routed.arcs import Exits, failed_arcs, failed_hops
 from momlint.model.routed.arrays import ValueIndex, distinct, run_numbers, runs, segment_starts
-from momlint.model.routed.form import FLOAT_EXACT, NO_HOP, ExactCosts, Keys, exact_costs
+from momlint.model.routed.overlay import FLOAT_EXACT, NO_HOP, ExactCosts, Keys, exact_costs
 from momlint.model.routed.subtrees import Subtrees, Upstream
 from momlint.model.routed.tables import upstream
 

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from momlint.model.formulas.syntax import Formula
     from momlint.model.formulas.vocabulary import SpecVocabulary
     from momlint.model.routed.arcs import Elements
-    from momlint.model.routed.form import Overlay
+    from momlint.model.routed.overlay import Overlay
     from momlint.model.topology.resolved import Topology
 
 

@@ -28,9 +28,9 @@ from momlint.findings import Affected, Witness
 from momlint.findings.routes import PackedRoutes
 from momlint.model.routed.arcs import Elements, failed_arcs, first_colours, unconnected, with_failures
 from momlint.model.routed.arrays import among, distinct, segment_starts, without
-from momlint.model.routed.form import NO_HOP, NO_ROW, Overlay, marked
-from momlint.model.routed.needs import Needs
-from momlint.model.routed.questions import Kind, Refuted, RoutingQuery
+from momlint.model.routed.overlay import NO_HOP, NO_ROW, Overlay, marked
+from momlint.model.routed.queries import Kind, Refuted, RoutingQuery
+from momlint.model.routed.required_routes import Needs
 from momlint.model.routed.tables import MessagePath
 from momlint.model.topology.takeover import split_brokers
 from momlint.model.topology.uplinks import hub_routed
@@ -46,7 +46,7 @@ if TYPE_CHECKING:
     from momlint.model.routed.excerpt import Deliveries
     from momlint.model.topology.resolved import Topology
     from momlint.prove.routed.confirm import QueryRunner
-    from momlint.prove.routed.reductions import SweepKind, SweepResult
+    from momlint.prove.routed.table_scans import SweepKind, SweepResult
 
 
 class EngineResults(SourceMap):
@@ -167,7 +167,7 @@ class EngineResults(SourceMap):
         `subject` describes the scan in the report if it stays undecided.
         """
         from momlint.model.routed.blocks import DestinationBlock, LinkData, blocks
-        from momlint.prove.routed.reductions import sweep
+        from momlint.prove.routed.table_scans import sweep
 
         network = self._network if overlay is self.overlay else LinkData(overlay)
         if self.file_rows is not None and self.file_rows.held is not None:

@@ -3,7 +3,7 @@
 A broker switches its whole table at once, so one order must suit all destinations. A single destination always has an
 order: outwards from the destination. Several may have none, and the general problem is NP-hard.
 
-Brokers outside every loop core (`momlint.prove.routed.graph.transients`) may switch at any time. Groups of
+Brokers outside every loop core (`momlint.prove.routed.graph.transient_loops`) may switch at any time. Groups of
 brokers that share no core are ordered independently.
 
 If a's new path leads to b and b's old path leads back to a, then b must switch first. A cycle of such constraints
@@ -21,7 +21,7 @@ from dataclasses import dataclass
 from typing import Literal, NamedTuple
 
 from momlint.base.components import DisjointSets
-from momlint.prove.routed.graph.transients import Core
+from momlint.prove.routed.graph.transient_loops import Core
 
 #: The maximum number of subsets to search per group of brokers. The search is exhaustive for up to 12 brokers.
 MAX_SETS = 4096

@@ -28,8 +28,8 @@ from momlint.findings.verdict import ExemptionReason, ExemptRoute
 from momlint.model.failures import FailureCounter, Profile
 from momlint.model.routed.arcs import Elements, connected_pairs, cut_alone, cut_pairs
 from momlint.model.routed.arrays import among, distinct
-from momlint.model.routed.needs import UnprotectedEnds, pairs_at, placed_ends, unprotected_cuts
-from momlint.model.routed.questions import Cut, CutClaim, RoutingQuery, Survey
+from momlint.model.routed.queries import Cut, CutClaim, RoutingQuery, Survey
+from momlint.model.routed.required_routes import UnprotectedEnds, pairs_at, placed_ends, unprotected_cuts
 from momlint.model.routed.tables import NEVER
 from momlint.model.topology.resolved import Tolerate
 from momlint.model.topology.takeover import ROLES, Role, server_of, targets_of
@@ -41,8 +41,8 @@ from momlint.prove.routed.next_hops.routing import measure
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
-    from momlint.model.routed.form import Overlay
-    from momlint.prove.routed.evidence import EngineResults
+    from momlint.model.routed.overlay import Overlay
+    from momlint.prove.routed.deliveries import EngineResults
 
 
 #: With partial next hops, only this many lost messages are replayed, because each destination needs a search.

@@ -26,7 +26,7 @@ from momlint.solvers.sessions import GaveUp
 if TYPE_CHECKING:
     from momlint.model.formulas.systems import SpecTrace
     from momlint.model.formulas.vocabulary import SpecVocabulary
-    from momlint.model.routed.form import Overlay
+    from momlint.model.routed.overlay import Overlay
     from momlint.model.topology.resolved import Spec
     from momlint.prove.routed.context import SearchContext
     from momlint.prove.routed.specifications.tolerated import ToleratedViolation

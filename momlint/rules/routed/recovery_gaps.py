@@ -15,8 +15,8 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from momlint.model.routed.arrays import distinct
-from momlint.model.routed.form import NO_ROW
-from momlint.prove.routed.recovery.faults import RecoveryFaults
+from momlint.model.routed.overlay import NO_ROW
+from momlint.prove.routed.recovery_faults import RecoveryFaults
 from momlint.rules.routed.subjects import broker as broker_subject
 from momlint.rules.routed.subjects import colour as colour_subject
 from momlint.rules.routed.subjects import hop, missing
@@ -25,9 +25,9 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.findings import Subject
-    from momlint.prove.routed.evidence import EngineResults
+    from momlint.prove.routed.deliveries import EngineResults
     from momlint.prove.routed.recovery.tables import ExpandedTables
-    from momlint.rules.routed.blame import Blamed, Causes, TableEntry
+    from momlint.rules.routed.root_causes import Blamed, Causes, TableEntry
 
 
 @dataclass(slots=True)

@@ -10,7 +10,7 @@ import numpy as np
 
 from momlint.model.routed.arcs import Elements
 from momlint.model.routed.arrays import among
-from momlint.model.routed.needs import Needs
+from momlint.model.routed.required_routes import Needs
 from momlint.model.topology.service_levels import ServiceLevel, has_service_levels, required_levels, service_levels
 from momlint.model.topology.uplinks import hub_routed
 from momlint.prove.routed.next_hops.build import build

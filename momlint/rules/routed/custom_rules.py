@@ -1,6 +1,6 @@
 """Evaluate custom rules (policies) on routed topologies.
 
-`find` below selects one module for each check type. Start with `selection`, which finds the routes that a policy
+`find_violations` below selects one module for each check type. Start with `selection`, which finds the routes that a policy
 covers, and `deriving`, which restricts a topology to them. Then read `hops_within`, the shortest check.
 
 Check ``hops-within`` policies, which limit hop counts in every failure scenario and tolerated failure.
@@ -18,6 +18,15 @@ Check ``survives`` policies, which require delivery despite a number of link, br
 The policy's topics form one more service level, with the policy's numbers as its ``tolerate`` (``promise``). The check
 builds the *restricted* context of that level. It then reuses the built-in rules about failures, ties and uplinks, and
 rewords their findings.
+
+Find the paths that break a custom rule and that the overlay lacks: over another uplink, or after another tie.
+
+Restrict a topology to the topics and fault-tolerance requirement of a custom rule.
+
+Select the routes that a custom rule covers: those of every message that one of its entries matches.
+
+Other entries may list the publisher and the subscriber. If a rule selects ``patients/#``, it also covers the routes to
+the subscribers of ``patients/north``. Each further set of routes becomes a topic with the name of the selected entry.
 """
 
 from __future__ import annotations
@@ -31,37 +40,39 @@ import numpy as np
 
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import counted, fields_of, phrase
-from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
+from momlint.findings import Affected, Draft, Place, RelatedDraft, Severity, Witness
 from momlint.model.routed.arcs import NeighbourHops
 from momlint.model.routed.arrays import among, distinct, without
-from momlint.model.routed.form import NO_HOP, NO_ROW, Overlay, partial_table
-from momlint.model.routed.needs import placed_ends
-from momlint.model.routed.questions import Refuted, RoutingQuery
+from momlint.model.routed.overlay import NO_HOP, NO_ROW, Overlay, partial_table
+from momlint.model.routed.queries import Refuted, RoutingQuery
+from momlint.model.routed.required_routes import Needs, placed_ends
 from momlint.model.routed.tables import NEVER
-from momlint.model.topology.resolved import Tolerate
+from momlint.model.topology.resolved import Tolerate, Topic
 from momlint.model.topology.service_levels import counted_tolerate
 from momlint.model.topology.takeover import split_brokers
 from momlint.model.topology.uplinks import required_topics
 from momlint.prove.routed.custom_rules import OtherPath, chosen, other_paths, with_ends
 from momlint.prove.routed.graph.latency import failed_ends, served_ends
+from momlint.prove.routed.next_hops.build import build
 from momlint.prove.routed.next_hops.routing import cheapest_live_arcs, entries, measure, walk, with_routes
+from momlint.prove.routed.recovery.colours import budget_destinations, implied_failures, selects_failures
 from momlint.prove.routed.tolerance import describe_tolerance, disconnecting_combinations, pairs_of_unreported_topics
 from momlint.prove.routed.uplinks.walks import brokers_of
 from momlint.rules.routed import budgets, failures, recovery, routes
 from momlint.rules.routed import routes as find_unsafe_uplink
 from momlint.rules.routed.context import CheckContext
-from momlint.rules.routed.custom_paths import derive_context, path_label, place_of, subject, with_tie
+from momlint.rules.routed.service_levels import level_topology
 from momlint.rules.routed.uplinks import UplinkFindings
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.model.custom_rules.records import CustomRule
-    from momlint.model.topology.resolved import Topic, Topology
+    from momlint.model.topology.resolved import Topology
     from momlint.prove.routed.budgets.longest import Choices
 
 
-def find(policy: CustomRule, context: CheckContext) -> Iterator[Draft]:
+def find_violations(policy: CustomRule, context: CheckContext) -> Iterator[Draft]:
     """Return the violations of a custom rule in the topology."""
     for draft in _violations(policy, context):
         if draft.affected is None:
@@ -104,9 +115,9 @@ def _exceeded_budgets(policy: CustomRule, restricted: CheckContext) -> list[Draf
     undecided = restricted.ask.undecided
     earlier = len(undecided)
     drafts = [*budgets.find_hop_budget_exceeded(restricted), *budgets.find_tie_exceeds_budget(restricted)]
-    if find_unsafe_uplink.applies(restricted):
+    if find_unsafe_uplink.has_uplink_rule(restricted):
         drafts += UplinkFindings(restricted, restricted.model).overruns()
-    undecided[earlier:] = dict.fromkeys((subject(policy), reason) for _, reason in undecided[earlier:])
+    undecided[earlier:] = dict.fromkeys((_subject(policy), reason) for _, reason in undecided[earlier:])
     return drafts
 
 
@@ -156,7 +167,7 @@ def _reworded(policy: CustomRule, context: CheckContext, topic: str, drafts: Seq
         affected=Affected((topic,) if topic else (), sum(impact.pairs for impact in impacts), routes),
         related=worst.related,
     )
-    return with_tie(policy, draft, needs_tie=_needs_tie(worst))
+    return _with_tie(policy, draft, needs_tie=_needs_tie(worst))
 
 
 def _between_sites(topology: Topology, topic: Topic) -> Iterator[Topic]:
@@ -199,7 +210,7 @@ def find_escapes(policy: CustomRule, context: CheckContext) -> Iterator[Draft]:
     reported = {*clients_outside, *arrivals.broker.tolist()}
     paths_to = _other_paths_by_broker(restricted, outside)
     for broker in sorted(reported):
-        draft = _draft(policy, restricted, broker, clients_outside.get(broker), arrivals.of(broker))
+        draft = _escape_draft(policy, restricted, broker, clients_outside.get(broker), arrivals.of(broker))
         assert draft.affected is not None
         names = (*draft.affected.topics, *_topics_on(paths_to.get(broker, ())))
         yield replace(draft, affected=replace(draft.affected, topics=names))
@@ -207,10 +218,10 @@ def find_escapes(policy: CustomRule, context: CheckContext) -> Iterator[Draft]:
         path = min(paths_to[broker], key=lambda path: (path.needs_tie, path.colour))
         draft = replace(
             _reaching_draft(policy, restricted, broker, path.topic or None, path.witness(restricted)),
-            label=path_label(path, "leaves the allowed brokers", restricted),
+            label=_path_label(path, "leaves the allowed brokers", restricted),
             affected=Affected(_topics_on(paths_to[broker])),
         )
-        yield with_tie(policy, draft, needs_tie=path.needs_tie)
+        yield _with_tie(policy, draft, needs_tie=path.needs_tie)
 
 
 def _other_paths_by_broker(restricted: CheckContext, outside: NDArray[np.bool_]) -> dict[int, list[OtherPath]]:
@@ -304,7 +315,7 @@ def _without_failover(policy: CustomRule, restricted: CheckContext, outside: NDA
     if not len(question.sources) or not len(question.colours):
         return _NONE
     overlay = with_routes(overlay, question.dests, question.sources)
-    verdict = restricted.ask(_absorbing(overlay, outside), question, subject(policy))
+    verdict = restricted.ask(_absorbing(overlay, outside), question, _subject(policy))
     if not isinstance(verdict, Refuted):
         return _NONE
     colour, dest, source = overlay.keys.split(verdict.failing)
@@ -372,7 +383,7 @@ def first_outside(
     return first
 
 
-def _draft(
+def _escape_draft(
     policy: CustomRule, restricted: CheckContext, broker: int, client: _Client | None, arrivals: _Arrivals
 ) -> Draft:
     """Build the finding for one disallowed broker. It shows the broker's first client, or else the first path to it."""
@@ -481,7 +492,7 @@ def find_untolerated_failures(policy: CustomRule, context: CheckContext) -> Iter
         drafts += UplinkFindings(covered, covered.model).losses()
     for draft in drafts:
         is_tie = draft.warned or draft.code == "MOM307"
-        yield with_tie(policy, _at_first_topic(policy, covered, draft, requirement), needs_tie=is_tie)
+        yield _with_tie(policy, _at_first_topic(policy, covered, draft, requirement), needs_tie=is_tie)
 
 
 def _missing_scenarios(policy: CustomRule, restricted: CheckContext, requirement: str) -> Iterator[Draft]:
@@ -630,3 +641,65 @@ def _covered(restricted: CheckContext, promise: Tolerate) -> NDArray[np.bool_]:
         ],
         np.bool_,
     )
+
+
+def _with_tie(policy: CustomRule, draft: Draft, *, needs_tie: bool) -> Draft:
+    """Lower an error that needs a tie to a warning that withholds the proof. A milder finding stays as it is."""
+    if not needs_tie or policy.rule.severity is not Severity.ERROR:
+        return draft
+    return replace(draft, message=phrase("tie-breaks-rule", fault=draft.message), warned=True)
+
+
+def derive_context(
+    policy: CustomRule,
+    context: CheckContext,
+    topics: Sequence[Topic],
+    *,
+    promise: Tolerate | None = None,
+    walks: bool = False,
+) -> CheckContext:
+    """Build a context for only some `topics`. The rule stays undecided if it has more failures than can be listed.
+
+    The new context shares the engines and the statistics of the original one.
+
+    `promise` replaces the topology's ``tolerate``. `walks` requests the routed paths under every tolerated failure.
+    """
+    topology = replace(context.topology, topics=topics)
+    if promise is not None:
+        topology = level_topology(context.topology, topics, promise)
+        places = {**topology.section_places, "failures.tolerate": topology.place}
+        # The policy's requirement is complete even if the topology's own `tolerate` is unreadable.
+        incomplete = topology.incomplete - {"failures.tolerate"}
+        topology = replace(topology, section_places=places, incomplete=incomplete)
+    needs = Needs.of(len(topology.brokers), topics)
+    # Without `promise` and `walks`, only the budgets are checked. They may select their own failures.
+    lists_failures = promise is not None or walks or not selects_failures(topology)
+    implied, beyond = implied_failures(topology if lists_failures else replace(topology, tolerate=None), walks=walks)
+    routed = None if context.overlay.routed is None else budget_destinations(topology)
+    overlay, entries = build(topology, needs, implied, routed=routed)
+    if beyond:
+        reason = phrase("too-many-rule-failures", count=beyond)
+        context.ask.record_unanswered(_subject(policy), [reason])
+    return CheckContext(topology, overlay, context.ask, entries, needs)
+
+
+def _subject(policy: CustomRule) -> str:
+    """Describe the policy's query for an "undecided" finding."""
+    return phrase("whether-rule-holds", code=policy.code, rule=policy.rule.id)
+
+
+def place_of(context: CheckContext, name: str | None) -> Place:
+    """Return the source location of the named topic, or of the topology if there is no such topic."""
+    if name is None:
+        return context.topology.place
+    for topic in context.topology.topics:
+        if topic.name == name:
+            return topic.place.key
+    return context.topology.place
+
+
+def _path_label(path: OtherPath, fault: str, context: CheckContext) -> str:
+    """Describe a fault of a path with the conditions under which a message takes it."""
+    tie = " on an equally short path" if path.needs_tie else ""
+    uplinks = f" if {path.uplinks}" if path.uplinks else ""
+    return f"{fault}{tie}{uplinks}{context.unnamed(path.colour)}"

@@ -22,7 +22,7 @@ import numpy as np
 from momlint.model.routed.arcs import NeighbourHops
 from momlint.model.routed.arrays import distinct, ramp, run_numbers, segment_starts
 from momlint.model.routed.blocks import DestinationBlock, LinkData, blocks, towards
-from momlint.model.routed.form import NO_HOP, Keys, Overlay
+from momlint.model.routed.overlay import NO_HOP, Keys, Overlay
 from momlint.model.routed.subtrees import Subtrees, Upstream
 from momlint.prove.routed.next_hops.routing import entry, live_arc
 

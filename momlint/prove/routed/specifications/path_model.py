@@ -68,20 +68,20 @@ from momlint.model.formulas.systems import (
     junction,
 )
 from momlint.model.routed.arrays import runs
-from momlint.model.routed.form import NO_HOP, Keys, Packing
-from momlint.model.routed.questions import InitialState
+from momlint.model.routed.overlay import NO_HOP, Keys, Packing
+from momlint.model.routed.queries import InitialState
 from momlint.model.routed.subtrees import Subtrees, Upstream
 from momlint.model.routed.tables import Moves
 from momlint.model.routed.tables import moves as moves_of
 from momlint.model.topology.takeover import ROLES, Role, targets_of
-from momlint.prove.routed.specifications.paths import ALIKE, Lasso, TracedMessage, trace_of
+from momlint.prove.routed.specifications.traces import ALIKE, Lasso, TracedMessage, trace_of
 from momlint.solvers.sessions import GaveUp
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.model.formulas.vocabulary import SpecVocabulary
-    from momlint.model.routed.form import Overlay
+    from momlint.model.routed.overlay import Overlay
 
 
 #: The most combinations of a destination, a colour and a broker in one batch. Few of them have a state.

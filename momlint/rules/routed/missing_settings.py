@@ -27,7 +27,7 @@ from momlint.prove.routed.confirm import QueryRunner
 from momlint.rules.failures import unmeasured_budgets
 from momlint.rules.routed import budgets, routes
 from momlint.rules.routed.context import CheckContext
-from momlint.rules.routed.levels import contexts_of
+from momlint.rules.routed.service_levels import contexts_of
 
 #: Says whether a link is marked in the direction that enters a broker.
 IsMarked: TypeAlias = Callable[[Link, int], bool]

@@ -25,17 +25,17 @@ import numpy as np
 
 from momlint.model.routed.arcs import NeighbourHops, live_arcs, unconnected
 from momlint.model.routed.arrays import among, distinct, without
-from momlint.model.routed.form import NO_HOP, NO_ROW, Overlay
-from momlint.model.routed.questions import RoutingQuery
+from momlint.model.routed.overlay import NO_HOP, NO_ROW, Overlay
+from momlint.model.routed.queries import RoutingQuery
 from momlint.model.routed.tables import hops_towards
-from momlint.prove.routed.evidence import EngineResults, NormalRoutes, repeating
-from momlint.prove.routed.next_hops.paths import towards
+from momlint.prove.routed.deliveries import EngineResults, NormalRoutes, repeating
 from momlint.prove.routed.next_hops.routing import Towards, entries, walk, with_routes
+from momlint.prove.routed.next_hops.shortest_paths import towards
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
-    from momlint.prove.routed.impact import Undelivered
+    from momlint.prove.routed.failure_impact import Undelivered
 
 
 #: The extent of a cause: one configured route, all routes over one hop, or all hops at one broker.
@@ -317,7 +317,7 @@ class Causes:
     @cached_property
     def after_failover(self) -> Undelivered:
         """Return the moved pairs that lose delivery."""
-        from momlint.prove.routed.impact import undelivered_after_failover
+        from momlint.prove.routed.failure_impact import undelivered_after_failover
 
         return undelivered_after_failover(self.context)
 

@@ -28,8 +28,8 @@ from momlint.base.phrasing import arrow, phrase
 from momlint.model.routed.arrays import Finder, distinct
 from momlint.model.routed.blocks import DestinationBlock, LinkData, towards
 from momlint.model.routed.excerpt import SHOWN_LOOPS, LoopSummary
-from momlint.model.routed.form import NO_HOP, NO_ROW, Keys, Overlay, exact_costs, partial_table
-from momlint.prove.routed.graph.transients import LoopEntries, MixedLoops, closes, joined, loop_entries_in
+from momlint.model.routed.overlay import NO_HOP, NO_ROW, Keys, Overlay, exact_costs, partial_table
+from momlint.prove.routed.graph.transient_loops import LoopEntries, MixedLoops, closes, joined, loop_entries_in
 from momlint.prove.routed.next_hops.costs import Potentials, dead_base_entries
 from momlint.prove.routed.next_hops.routing import with_routes
 
@@ -41,7 +41,7 @@ if TYPE_CHECKING:
 _DESTINATIONS = 256
 
 #: ``longer`` finds delivering entries for destinations that have a detour. ``dead`` finds entries over failed hops.
-#: ``loops`` finds transient loops (`momlint.prove.routed.graph.transients`, phase ``back``).
+#: ``loops`` finds transient loops (`momlint.prove.routed.graph.transient_loops`, phase ``back``).
 SweepKind: TypeAlias = Literal["longer", "dead", "loops"]
 
 

@@ -20,7 +20,7 @@ from numpy.typing import NDArray
 
 from momlint.model.routed.arcs import Elements, live_arcs, unconnected, with_failures
 from momlint.model.routed.arrays import distinct, ramp
-from momlint.model.routed.form import Keys, Overlay, limit_topic_routes
+from momlint.model.routed.overlay import Keys, Overlay, limit_topic_routes
 from momlint.model.topology.takeover import ROLES, Role, Takeovers, targets_of
 
 if TYPE_CHECKING:

@@ -22,7 +22,7 @@ from momlint.base.phrasing import phrase
 from momlint.findings import Affected
 from momlint.model.routed.arcs import NeighbourHops
 from momlint.model.routed.arrays import among, distinct
-from momlint.model.routed.form import NO_ROW, Packing
+from momlint.model.routed.overlay import NO_ROW, Packing
 from momlint.prove.routed.graph.cuts import disconnected_pairs
 from momlint.prove.routed.next_hops.build import as_written
 from momlint.prove.routed.next_hops.costs import passing
@@ -32,9 +32,9 @@ from momlint.prove.routed.next_hops.routing import entries as next_hops_at
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
-    from momlint.model.routed.form import Overlay
+    from momlint.model.routed.overlay import Overlay
     from momlint.model.routed.recovery_tables import RecoveryTable
-    from momlint.prove.routed.evidence import EngineResults
+    from momlint.prove.routed.deliveries import EngineResults
     from momlint.prove.routed.recovery.tables import ExpandedTables
 
 #: The maximum number of colours examined to decide which of two conflicting routes is wrong.
