@@ -43,9 +43,9 @@ _MAX_RELATED: Final = 5
 
 def cut_colour(colour: Colour, cuts: Sequence[CutRoutes]) -> Draft:
     """Return the finding for a colour that cuts at least one route."""
-    groups = _grouped(cuts)
+    groups = _grouped_cuts(cuts)
     clauses = [
-        _clause(publishers, subscribers, topics)
+        _cut_clause(publishers, subscribers, topics)
         for (publishers, subscribers), topics in [*groups.items()][:_MAX_GROUPS]
     ]
     if len(groups) > _MAX_GROUPS:
@@ -93,7 +93,7 @@ def cut_message(colour: str, clauses: Sequence[str]) -> str:
     return phrase("scenario-cuts-routes", colour=colour, cuts=cuts)
 
 
-def _clause(publishers: Sequence[str], subscribers: Sequence[str], topics: Sequence[str]) -> str:
+def _cut_clause(publishers: Sequence[str], subscribers: Sequence[str], topics: Sequence[str]) -> str:
     fields = {
         "subscribers": listed(subscribers),
         "topics": listed(topics) or phrase("any-message"),
@@ -102,7 +102,7 @@ def _clause(publishers: Sequence[str], subscribers: Sequence[str], topics: Seque
     return phrase("subscriber-cut-off", **fields) if len(subscribers) == 1 else phrase("subscribers-cut-off", **fields)
 
 
-def _grouped(cuts: Iterable[CutRoutes]) -> dict[tuple[tuple[str, ...], tuple[str, ...]], list[str]]:
+def _grouped_cuts(cuts: Iterable[CutRoutes]) -> dict[tuple[tuple[str, ...], tuple[str, ...]], list[str]]:
     """Return the topics of each group of publishers and subscribers between which every route is cut."""
     subscribers_of: dict[tuple[str | None, tuple[str, ...]], dict[str, None]] = {}
     for topic, publishers, subscriber, _ in cuts:
@@ -185,18 +185,18 @@ def unlocated_relays(topology: Topology, find_relays: FindRelays) -> Iterator[Dr
     """
     for key in ("zone", "site"):
         levels = [level for level in service_levels(topology) if _loses(level.tolerate, key)]
-        if brokers := _without(topology, key) if levels else set():
+        if brokers := _unlocated_brokers(topology, key) if levels else set():
             topics = [topic for level in levels for topic in level.topics]
             needed = [*find_relays(levels, brokers), *_standbys(topology, topics, brokers)]
             assert topology.tolerate is not None
-            yield from _drafts(topology, key, needed, topology.tolerate.place_of(f"{key}s"))
+            yield from _unlocated_drafts(topology, key, needed, topology.tolerate.place_of(f"{key}s"))
 
 
 def _loses(tolerate: Tolerate | None, key: str) -> bool:
     return tolerate is not None and any(case.sites.most and case.sites.noun == key for case in tolerate.cases)
 
 
-def _without(topology: Topology, key: str) -> set[int]:
+def _unlocated_brokers(topology: Topology, key: str) -> set[int]:
     """Return the brokers that lack a ``zone`` or a ``site``. On Kubernetes, the rules of placement decide the zones."""
     if key == "site":
         names = set(outside_sites(topology))
@@ -217,7 +217,9 @@ def _standbys(topology: Topology, topics: Sequence[Topic], brokers: Collection[i
                 yield from ((target, topic.name) for target in targets[:1] if target in brokers)
 
 
-def _drafts(topology: Topology, key: str, needed: Iterable[tuple[int, str]], required: Place | None) -> Iterator[Draft]:
+def _unlocated_drafts(
+    topology: Topology, key: str, needed: Iterable[tuple[int, str]], required: Place | None
+) -> Iterator[Draft]:
     names_at: dict[Place, dict[str, None]] = defaultdict(dict)
     topics_at: dict[Place, dict[str, None]] = defaultdict(dict)
     for number, topic in sorted(needed, key=lambda pair: pair[0]):

@@ -15,7 +15,7 @@ reported_by:
   - plan/nats/plan.py
   - prove/bridged/durability/outages.py
   - rules/bridged/deliveries/requirements.py
-  - rules/bridged/durability/acknowledged.py
+  - rules/bridged/durability/lossy_stores.py
   - rules/bridged/durability/overflows.py
   - rules/bridged/durability/restarts.py
   - rules/bridged/failures/premises.py

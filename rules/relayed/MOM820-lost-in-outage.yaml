@@ -5,7 +5,7 @@ severity: error
 since: "0.3.0"
 reported_by:
   - prove/bridged/durability/outages.py
-  - rules/bridged/durability/acknowledged.py
+  - rules/bridged/durability/lossy_stores.py
   - rules/bridged/durability/overflows.py
   - rules/bridged/durability/standbys.py
   - rules/bridged/premises.py

@@ -15,13 +15,13 @@ from momlint.model.bridged.scenarios import scenario_of
 from momlint.model.bridged.traits import all_fields_except
 from momlint.model.formulas.vocabulary import names_of
 from momlint.model.routed.budgets import BudgetModel
-from momlint.prove.bridged.failures.suspects import TwinFailures
+from momlint.prove.bridged.failures.tolerated_failures import TwinFailures
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.prove.bridged.reductions.regions import Pruner
 from momlint.prove.bridged.reductions.samples import distinct_receivers
 from momlint.prove.bridged.reductions.topics import Signatures
+from momlint.prove.bridged.specifications.fleets import StandIns
 from momlint.prove.bridged.specifications.paths import PathModel
-from momlint.prove.bridged.specifications.twins import StandIns
 from momlint.prove.routed.budgets.reductions import classes_of
 from momlint.prove.routed.destinations import path_formulas
 from momlint.prove.routed.next_hops.build import build_overlay

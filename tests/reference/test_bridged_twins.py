@@ -81,8 +81,8 @@ def test_the_failure_of_one_uplink_gives_the_findings_of_its_twins(role, unprote
     document["failures"] = {"tolerate": {"links": 1}} | ({"unprotected": unprotected} if unprotected else {})
     searched = check(document)
     assert disagreements(document, searched) == []
-    monkeypatch.setattr("momlint.prove.bridged.failures.suspects.TWINS_FROM", 0)
+    monkeypatch.setattr("momlint.prove.bridged.failures.tolerated_failures.TWINS_FROM", 0)
     assert check(document).findings == searched.findings
-    monkeypatch.setattr("momlint.prove.bridged.failures.suspects.FEW_FAILURES", 0)
-    monkeypatch.setattr("momlint.prove.bridged.failures.suspects._MANY_FAILURES", 0)
+    monkeypatch.setattr("momlint.prove.bridged.failures.tolerated_failures.FEW_FAILURES", 0)
+    monkeypatch.setattr("momlint.prove.bridged.failures.tolerated_failures._MANY_FAILURES", 0)
     assert check(document).findings == searched.findings

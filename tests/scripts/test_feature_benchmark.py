@@ -8,7 +8,7 @@ from momlint.model.topology.model import TopicEntry
 from momlint.model.topology.sections.failures_model import FailuresEntry, TolerateEntry
 from momlint.model.topology.sections.link_model import ChoiceEntry, FilterEntry, LinkEntry
 from momlint.model.topology.sections.protocol_keys import BRIDGED_KEYS, ROUTED_KEYS
-from momlint.prove.bridged.failures import suspects
+from momlint.prove.bridged.failures import tolerated_failures
 
 MODELS = {
     "links": LinkEntry,
@@ -76,9 +76,9 @@ def test_only_the_sound_file_is_proved(name, tmp_path):
 @pytest.mark.slow
 @pytest.mark.parametrize(("limit", "asks_solver"), [(500, True), (5, False)])
 def test_a_fleet_with_many_choices_gets_no_costly_second_opinion(limit, asks_solver, tmp_path, monkeypatch):
-    opened, open_query = [], suspects.Suspects._open
-    monkeypatch.setattr(suspects, "MAX_CONFIRMED_CHOICES", limit)
-    monkeypatch.setattr(suspects.Suspects, "_open", lambda self: opened.append(self) or open_query(self))
+    opened, open_query = [], tolerated_failures.Suspects._open
+    monkeypatch.setattr(tolerated_failures, "MAX_CONFIRMED_CHOICES", limit)
+    monkeypatch.setattr(tolerated_failures.Suspects, "_open", lambda self: opened.append(self) or open_query(self))
     path = save(fleet_with("bridged/choice", 9), tmp_path)
     assert momlint.check_text(path.read_text(encoding="utf-8"), path.name).verdict.status is momlint.Status.PROVED
     assert bool(opened) == asks_solver

@@ -31,8 +31,8 @@ from momlint.prove.bridged.graph.arrivals import bit_set, members_of
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.prove.bridged.requirements.listing import RequirementList
 from momlint.prove.bridged.stores.availability import Situation, StoreAvailability, situations_of
-from momlint.prove.bridged.stores.detours import StalledRouteSearch, Stopper, Stoppers
 from momlint.prove.bridged.stores.domains import clusters_by_broker, ends_of
+from momlint.prove.bridged.stores.stalled_routes import StalledRouteSearch, Stopper, Stoppers
 from momlint.prove.exemptions import ClientLosses
 from momlint.prove.stores.domains import any_member, domain_outages, judge_store
 from momlint.prove.stores.outages import Outage, exactly

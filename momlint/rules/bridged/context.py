@@ -36,7 +36,7 @@ from momlint.rules.wording import merged_findings
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.resolved import Topic, Topology
-    from momlint.prove.bridged.failures.levels import LevelSearch
+    from momlint.prove.bridged.failures.service_levels import LevelSearch
     from momlint.prove.bridged.loops.search import Outcomes
     from momlint.prove.bridged.stores.streams import StreamLayout
 
@@ -159,7 +159,7 @@ class BridgedContext:
 
         `is_listed` is false if the requirements are undecided in normal operation.
         """
-        from momlint.prove.bridged.failures.levels import level_searches
+        from momlint.prove.bridged.failures.service_levels import level_searches
 
         drafts_by_level = []
         for level_search in level_searches(self.outcomes, is_listed=is_listed):

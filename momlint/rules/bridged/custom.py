@@ -48,11 +48,11 @@ from momlint.model.topology.resolved import Topic
 from momlint.model.topology.service_levels import counted_tolerate
 from momlint.model.topology.tolerated import describe_cases
 from momlint.prove.bridged.deliveries.violations import DeliveryVerdict, Trip, routes_by_label
-from momlint.prove.bridged.failures.goals import violations_of
-from momlint.prove.bridged.failures.levels import ends_of, only_delivering
 from momlint.prove.bridged.failures.screening import SuspectCriteria
+from momlint.prove.bridged.failures.service_levels import ends_of, only_delivering
+from momlint.prove.bridged.failures.solver_goals import violations_of
 from momlint.prove.bridged.failures.survival import Survival
-from momlint.prove.bridged.failures.suspects import Suspects, TwinFailures
+from momlint.prove.bridged.failures.tolerated_failures import Suspects, TwinFailures
 from momlint.prove.bridged.graph.known_faults import Faults
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.prove.bridged.requirements.derived import Ends
@@ -165,7 +165,7 @@ def _with_stopped_stores(search: RuleSearch) -> Iterator[tuple[Scenario, Deliver
         return
     from momlint.model.bridged.stores import RequiredStores
     from momlint.prove.bridged.stores.availability import StoreAvailability, situations_of
-    from momlint.prove.bridged.stores.detours import StalledRouteSearch, Stoppers, failure_of, trials_of
+    from momlint.prove.bridged.stores.stalled_routes import StalledRouteSearch, Stoppers, failure_of, trials_of
 
     judge = StoreAvailability(net.topology, outcomes.cross_check.engines, outcomes.queries)
     stoppers = Stoppers(net, judge, situations_of(net))
@@ -474,7 +474,7 @@ def _losses(search: RuleSearch, subject: str) -> Iterator[Draft]:
     yield from failures.drafts
     yield from failed_targets(topology, search.requirements, ends_of(search.requirements))
     if topology.clusters:
-        from momlint.rules.bridged.stores.check import StoreCheck
+        from momlint.rules.bridged.stores.availability import StoreCheck
 
         stores = StoreCheck(outcomes, ledger)
         stores.at_ends()

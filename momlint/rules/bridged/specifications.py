@@ -103,7 +103,7 @@ def _decide(context: BridgedContext, first: PathModel, number: int) -> Iterator[
 
     yield Checked(specifications=1)
     if isinstance(result, checking.SpecViolation):
-        yield finding(model, spec, result)
+        yield violation_finding(model, spec, result)
     else:
         yield from context.collect(subject, _warnings(context, first, spec))
 
@@ -122,7 +122,7 @@ def _warnings(context: BridgedContext, first: PathModel, spec: Spec) -> Iterator
             return
         _count_unconfirmed(context.outcomes, phrase("whether-holds-when-tolerated", title=title(spec)))
         if violations:
-            yield from (finding(model, spec, violation) for model, violation in violations)
+            yield from (violation_finding(model, spec, violation) for model, violation in violations)
             return
     yield from stopped or unmet_premise(spec, partial(_holds, context, first))
 
@@ -151,7 +151,7 @@ def _stopped_store_findings(search: StoppedStoreSearch, first: PathModel, spec: 
         return []
     from momlint.rules.bridged.stores.clusters import DesignFindings, StoreFindings, described_store
 
-    draft, held = finding(found.model, spec, found.violation), found.stop.held
+    draft, held = violation_finding(found.model, spec, found.violation), found.stop.held
     cluster = first.net.topology.clusters[held.cluster]
     of_route = (DesignFindings if cluster.is_designed else StoreFindings)(first.net, Ledger())
     of_route.require(held, found.outages)
@@ -224,7 +224,7 @@ def _tolerated_violations(
         yield from search.violations()
 
 
-def finding(model: PathModel, spec: Spec, violation: SpecViolation) -> Draft:
+def violation_finding(model: PathModel, spec: Spec, violation: SpecViolation) -> Draft:
     """Return the finding for a violated specification, with the path of one copy."""
     message, formula, copies, run, home = violation
     names, topic = model.net.names, message.topic

@@ -38,7 +38,7 @@ from momlint.model.bridged.scenarios import colours_of
 from momlint.model.topology.membership import has_members_or_zones
 from momlint.model.topology.service_levels import has_service_levels
 from momlint.prove.bridged.deliveries.violations import DeliveryVerdict
-from momlint.prove.bridged.failures.levels import level_searches
+from momlint.prove.bridged.failures.service_levels import level_searches
 from momlint.prove.bridged.failures.survival import Survival
 from momlint.prove.conclusions import ALL_ENTRIES, Disagreement, Unchecked, Undecided
 from momlint.rules.bridged.context import DISAGREEMENT, BridgedContext, NoAnswer, undecided_by
@@ -96,7 +96,7 @@ def only_requirements(context: BridgedContext) -> tuple[CheckedRequirement, ...]
 
 def _states_in_failures(context: BridgedContext, verdict: DeliveryVerdict | None, earlier: Conclusions) -> Conclusions:
     """Decide the entries in each colour and tolerated failure, without wording any finding."""
-    from momlint.prove.bridged.failures.suspects import record_tolerated
+    from momlint.prove.bridged.failures.tolerated_failures import record_tolerated
 
     ledger = earlier.ledger_for_search()
 

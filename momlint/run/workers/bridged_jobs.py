@@ -21,7 +21,7 @@ from momlint.model.bridged.topic_sets import Constrained
 from momlint.prove.bridged.failures.screening import Risks, Screening, ScreeningTask
 from momlint.prove.bridged.graph.coverage import CoveragePart, PublicationCoverage
 from momlint.prove.bridged.loops.shards import Searcher, Shard, ShardResult
-from momlint.prove.bridged.stores.detours import Previews, StoreTrialResult
+from momlint.prove.bridged.stores.stalled_routes import Previews, StoreTrialResult
 from momlint.rules.bridged.context import SECONDS
 from momlint.rules.bridged.failures.scenarios import Failures, ScenarioPreview
 from momlint.run.workers.work import BlockWork, Runner, UnitFault, Work

@@ -78,7 +78,7 @@ if TYPE_CHECKING:
     from momlint.prove.bridged.failures.screening import Risks, Screening
     from momlint.prove.bridged.graph.coverage import CoveragePart, PublicationCoverage
     from momlint.prove.bridged.loops.shards import Shard, ShardResult
-    from momlint.prove.bridged.stores.detours import Previews, StoreTrialResult
+    from momlint.prove.bridged.stores.stalled_routes import Previews, StoreTrialResult
     from momlint.prove.interface import Request
     from momlint.prove.routed.budgets.lengths import LengthQuery, MeasuredRoutes
     from momlint.prove.routed.budgets.paths import FoundPaths, PathQuery

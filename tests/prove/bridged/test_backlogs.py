@@ -6,7 +6,7 @@ import pytest
 import yaml
 
 import momlint
-from momlint.prove.bridged.durability import failover
+from momlint.prove.bridged.durability import failover_backlogs
 
 STANDBY = "alternatives: {a: [b]}"
 SALES = "sales: {publishers: [shop], subscribers: [hq], durable: true}"
@@ -79,7 +79,7 @@ def test_a_replay_gets_a_note_and_a_limit(case):
 
 
 def test_an_unfinished_search_for_replays_limits_the_verdict(monkeypatch):
-    monkeypatch.setattr(failover, "MAX_STEPS", 0)
+    monkeypatch.setattr(failover_backlogs, "MAX_STEPS", 0)
     links, topics, _ = REPLAYS["duplicates are allowed"]
     report = check("mosquitto", links, topics)
     assert report.verdict.status == "proved"

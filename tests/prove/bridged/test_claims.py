@@ -167,7 +167,7 @@ def test_the_short_verdict_says_what_z3_did(monkeypatch):
 
     assert "z3 confirmed the result." in verdict()
     with monkeypatch.context() as patch:
-        patch.setattr("momlint.prove.bridged.failures.suspects.FEW_FAILURES", 0)
+        patch.setattr("momlint.prove.bridged.failures.tolerated_failures.FEW_FAILURES", 0)
         assert "z3 decided fault tolerance and confirmed the rest." in verdict()
         properties = verdict_object(momlint.check_text(FAILOVER).verdict)["properties"]
         assert [entry["name"] for entry in properties if entry.get("decided_by_solver")] == ["fault-tolerance"]

@@ -11,7 +11,7 @@ from momlint.model.bridged.form import net_of
 from momlint.model.bridged.leaves import may_pass_on
 from momlint.model.bridged.requirements import requirements_of
 from momlint.model.bridged.scenarios import Scenario
-from momlint.prove.bridged.failures import suspects
+from momlint.prove.bridged.failures import tolerated_failures
 from momlint.prove.bridged.failures.screening import SuspectCriteria
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.prove.bridged.reductions import topics as signatures
@@ -276,12 +276,12 @@ def test_each_leaf_of_a_large_fleet_has_its_hub_as_its_neighbour():
 
 @pytest.mark.parametrize(("failing_links", "is_listed"), [(1, True), (2, False)])
 def test_only_single_failures_of_leaves_are_listed_beyond_the_limit(failing_links, is_listed, monkeypatch):
-    monkeypatch.setattr(suspects, "LIST_FROM", 0)
-    monkeypatch.setattr(suspects, "MAX_FAILURES", 1)
+    monkeypatch.setattr(tolerated_failures, "LIST_FROM", 0)
+    monkeypatch.setattr(tolerated_failures, "MAX_FAILURES", 1)
     failures = {"tolerate": {"links": failing_links}, "unprotected": EDGES[:1]}
     entries = {"a/x": {"publishers": EDGES, "subscribers": ["hub"]}}
     net = net_in(topology(["hub", *EDGES], [link(edge, "hub") for edge in EDGES], topics=entries, failures=failures))
-    listed = suspects.listed_failures(Outcomes(net), SuspectCriteria(requirements_of(net)))
+    listed = tolerated_failures.listed_failures(Outcomes(net), SuspectCriteria(requirements_of(net)))
     assert (listed is not None) == is_listed
 
 

@@ -203,7 +203,7 @@ def fleet(leaves, failures):
 
 @pytest.mark.slow
 def test_a_fleet_needs_no_solver_to_select_its_failures(monkeypatch):
-    monkeypatch.delattr("momlint.prove.bridged.failures.suspects.Screening")
+    monkeypatch.delattr("momlint.prove.bridged.failures.tolerated_failures.Screening")
     report = momlint.check_text(fleet(75, {"tolerate": {"brokers": 1}}))
     assert report.verdict.status == "proved"
 

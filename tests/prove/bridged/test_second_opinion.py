@@ -159,7 +159,7 @@ def test_the_verdict_names_a_reduction_that_z3_cannot_check(monkeypatch, name):
 def test_the_verdict_does_not_credit_z3_for_a_shortcut(monkeypatch, name):
     network, bug = SHORTCUTS[name]
     reduce_everything(monkeypatch)
-    monkeypatch.setattr("momlint.prove.bridged.failures.suspects.FEW_FAILURES", 0)
+    monkeypatch.setattr("momlint.prove.bridged.failures.tolerated_failures.FEW_FAILURES", 0)
     assert check(network + SUBSCRIBED + ANY_LINK).verdict.status == "failed"
     monkeypatch.setattr(*bug)
     verdict = check(network + SUBSCRIBED + ANY_LINK).verdict

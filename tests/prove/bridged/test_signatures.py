@@ -25,7 +25,7 @@ from momlint.prove.bridged.deliveries.judge import check_requirements
 from momlint.prove.bridged.deliveries.violations import DeliveryVerdict
 from momlint.prove.bridged.failures.screening import SuspectCriteria
 from momlint.prove.bridged.failures.survival import Survival
-from momlint.prove.bridged.failures.suspects import Suspects
+from momlint.prove.bridged.failures.tolerated_failures import Suspects
 from momlint.prove.bridged.graph.arrivals import Follower
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.prove.bridged.reductions.topics import Signatures
@@ -151,7 +151,7 @@ def test_few_failures_are_replayed_in_place_of_a_query_about_classes(
         text = text.replace("topics:", "  - {from: hub-3, to: hub-4, topics: [data/#]}\ntopics:")
     by_classes = momlint.check_text(text, "topology.yaml")
     monkeypatch.setattr("momlint.prove.bridged.failures.screening.REFINE_UP_TO", 0)
-    monkeypatch.delattr("momlint.prove.bridged.failures.graphs.Graphs.copies_of_classes")
+    monkeypatch.delattr("momlint.prove.bridged.failures.solver_graphs.Graphs.copies_of_classes")
     replayed = momlint.check_text(text, "topology.yaml")
     assert (replayed.findings, replayed.failures) == (by_classes.findings, by_classes.failures)
     assert any(finding.code == "MOM804" for finding in replayed.findings) == has_duplicates

@@ -13,8 +13,8 @@ from bench.topologies.bench_estates import estate_text
 from momlint.base import clock
 from momlint.prove.bridged.deliveries import judge
 from momlint.prove.bridged.failures import screening, survival
-from momlint.prove.bridged.failures.goals import Goals
-from momlint.prove.bridged.failures.graphs import Graphs
+from momlint.prove.bridged.failures.solver_goals import Goals
+from momlint.prove.bridged.failures.solver_graphs import Graphs
 from momlint.rules.bridged.failures import scenarios
 from momlint.rules.bridged.failures.failover import Failovers
 from momlint.solvers.bridged.tolerance import FailureSearch

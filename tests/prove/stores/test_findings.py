@@ -10,7 +10,7 @@ import pytest
 from momlint.model.facts.stores import StoreSetting
 from momlint.model.topology.resolved import Tolerate
 from momlint.prove.bridged.stores import routes
-from momlint.prove.bridged.stores.detours import StalledRouteSearch
+from momlint.prove.bridged.stores.stalled_routes import StalledRouteSearch
 from momlint.prove.stores.outages import choices
 from momlint.run.workers.bridged_jobs import CheckTrials
 from tests.prove.stores.networks import Network, cluster, location, store, topic

@@ -2,7 +2,7 @@
 
 import pytest
 
-from momlint.prove.bridged.failures import survival, suspects
+from momlint.prove.bridged.failures import survival, tolerated_failures
 from tests.prove.unprotected.checking import checked, failing
 
 pytestmark = pytest.mark.slow
@@ -41,7 +41,7 @@ def bridged_estate(count, fault):
 def test_bridged(monkeypatch, count, fault, engine):
     if count == 12:
         monkeypatch.setattr(survival, "PRUNE_FROM", 0)
-    monkeypatch.setattr(suspects, "FEW_FAILURES", 0)
+    monkeypatch.setattr(tolerated_failures, "FEW_FAILURES", 0)
     topology = bridged_estate(count, fault)
     report = checked(topology, engine)
     assert failing(report) == ({"sales/shop9/#", "stock/#"} if fault else set())

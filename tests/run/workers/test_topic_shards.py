@@ -158,7 +158,7 @@ def test_faulty_colours_and_tolerated_failures_give_the_serial_report(tmp_path: 
 def test_the_failures_that_the_solver_selects_give_the_serial_report(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("momlint.prove.bridged.failures.suspects.FEW_FAILURES", 0)
+    monkeypatch.setattr("momlint.prove.bridged.failures.tolerated_failures.FEW_FAILURES", 0)
     runner = Copying()
     for seed in seeds(12):
         rng = Random(seed)

@@ -55,7 +55,7 @@ class _LowLimit(NamedTuple):
         return counted(int(self.amount), self.unit) if self.unit else duration_text(self.amount, is_exact=True)
 
 
-class Loss(NamedTuple):
+class LossySetting(NamedTuple):
     """A setting at `place` that loses messages, or may. `why` is a clause."""
 
     place: Place
@@ -83,7 +83,7 @@ class LossyStores:
         filters = (durability for link in self._configured.values() for durability in link.filters)
         return any(any(self._of_limits(durability.limits)) for durability in filters)
 
-    def on_route(self, ends: RouteEnds) -> Iterator[Loss]:
+    def on_route(self, ends: RouteEnds) -> Iterator[LossySetting]:
         """Yield the losses of a durable requirement, some of them more than once. Raises `TooLarge`."""
         finder, net = self._finder, self._finder.net
         stores = [held.store for held in finder.all_stores(ends)]
@@ -108,12 +108,16 @@ class LossyStores:
             setting = store.acknowledged
             if setting.state != "kept" and setting.location is not None:
                 place = self._topology.place.at_setting(setting.location)
-                yield Loss(place, setting.reason, setting.advice, is_certain=setting.state == "lost")
+                yield LossySetting(place, setting.reason, setting.advice, is_certain=setting.state == "lost")
         for limit in limits:
             if not limit.amount:
-                yield Loss(limit.place, phrase("limit-keeps-nothing", name=limit.name), "raise the limit, or remove it")
+                yield LossySetting(
+                    limit.place, phrase("limit-keeps-nothing", name=limit.name), "raise the limit, or remove it"
+                )
             elif ends.requirement.topic.max_outage is None:
-                yield Loss(limit.place, phrase("limit-below-default", name=limit.name, limit=limit.text), _STATE_OUTAGE)
+                yield LossySetting(
+                    limit.place, phrase("limit-below-default", name=limit.name, limit=limit.text), _STATE_OUTAGE
+                )
         yield from self._behind_links(ends.requirement)
 
     @cached_property
@@ -126,7 +130,7 @@ class LossyStores:
                     queues[link_id].append(store)
         return queues
 
-    def _behind_links(self, requirement: Requirement) -> Iterator[Loss]:
+    def _behind_links(self, requirement: Requirement) -> Iterator[LossySetting]:
         """Yield the queues of remote subscribers that cannot hold the backlog of even one publisher."""
         topic = requirement.topic
         if topic.max_outage is None or topic.rate is None:
@@ -137,7 +141,7 @@ class LossyStores:
             for limit in self._of_store(held.store):
                 if limit.unit and limit.amount < need:
                     why = phrase("limit-below-arriving-backlog", name=limit.name, limit=limit.text, need=f"{need:,}")
-                    yield Loss(limit.place, why, "raise the limit above that backlog, or remove it")
+                    yield LossySetting(limit.place, why, "raise the limit above that backlog, or remove it")
 
     def _of_store(self, store: Store) -> Iterator[_LowLimit]:
         yield from self._of_limits(store.limits)

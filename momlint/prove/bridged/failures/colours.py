@@ -28,10 +28,10 @@ from momlint.prove.bridged.confirm import Queries
 from momlint.prove.bridged.deliveries.violations import DeliveryVerdict
 from momlint.prove.bridged.failures.exemptions import Exempt, RequiredPublishers, RouteGroup, ScenarioExemptions
 from momlint.prove.bridged.failures.failover import FailoverSearch
-from momlint.prove.bridged.failures.levels import LevelSearch, only_delivering, under_failures
 from momlint.prove.bridged.failures.screening import ScreeningSpread, SuspectCriteria, are_cheaper_to_replay
+from momlint.prove.bridged.failures.service_levels import LevelSearch, only_delivering, under_failures
 from momlint.prove.bridged.failures.survival import ColourResult, Survival
-from momlint.prove.bridged.failures.suspects import screen_ahead
+from momlint.prove.bridged.failures.tolerated_failures import screen_ahead
 from momlint.prove.bridged.graph.arrivals import bit_set, members_of
 from momlint.prove.bridged.graph.known_faults import Faults
 from momlint.prove.bridged.loops.search import Outcomes

@@ -47,7 +47,7 @@ from momlint.prove.conclusions import Ledger
 from momlint.prove.exemptions import ClientLosses, CutRoutes, RouteEnds, core_of, separate_entries
 
 #: The search for idle items visits at most this many brokers and arcs.
-_MAX_WORK = 300_000
+_MAX_IDLE_WORK = 300_000
 
 #: Why the tolerated failures leave no route to check.
 NoRouteLeft: TypeAlias = Literal["ends stop", "ends stop or are cut off"]
@@ -614,7 +614,7 @@ def _exempt_ends(net: BridgedNetwork, requirements: Sequence[Requirement]) -> It
     placements = {topic.placement for topic in topology.topics}
     holders = (node for cluster in topology.clusters if cluster.name in placements for node in cluster.nodes)
     yield bit_set(net.numbers[node] for node in holders if node in net.numbers)
-    is_large = tolerance_of(net).failures * (len(net.outs) + len(net.arcs)) > _MAX_WORK
+    is_large = tolerance_of(net).failures * (len(net.outs) + len(net.arcs)) > _MAX_IDLE_WORK
     has_choices = topology.has_address_choices or any(topic.clients for topic in topology.topics)
     if is_large or has_choices or topology.tolerate.domain_counts:
         ends = bit_set(publishers_of)

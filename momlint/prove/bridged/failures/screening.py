@@ -29,8 +29,8 @@ from momlint.model.bridged.requirements import Requirement
 from momlint.model.bridged.scenarios import FailureUnit, failover_targets_of, movable_brokers, tolerance_of
 from momlint.model.topology.takeover import ROLES
 from momlint.prove.bridged.deliveries.violations import DeliveryVerdict
-from momlint.prove.bridged.failures.goals import Goals
-from momlint.prove.bridged.failures.graphs import Graphs
+from momlint.prove.bridged.failures.solver_goals import Goals
+from momlint.prove.bridged.failures.solver_graphs import Graphs
 from momlint.prove.bridged.graph.known_faults import Faults
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.solvers.bridged.failures import ALWAYS, NEVER, Condition, FailureModel, Surroundings

@@ -30,7 +30,7 @@ from momlint.model.topology.resolved import Tolerate
 from momlint.prove.bridged.deliveries.judge import check_requirements
 from momlint.prove.bridged.deliveries.violations import DeliveryVerdict
 from momlint.prove.bridged.failures.exemptions import RequiredPublishers, ScenarioExemptions
-from momlint.prove.bridged.failures.graphs import BoundedScope, Graphs
+from momlint.prove.bridged.failures.solver_graphs import BoundedScope, Graphs
 from momlint.prove.bridged.graph.arrivals import bit_set, members_of
 from momlint.prove.bridged.graph.classes import Classes
 from momlint.prove.bridged.graph.copies import MAX_STATES, Guards, StateSearch

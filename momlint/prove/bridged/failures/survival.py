@@ -524,7 +524,7 @@ class ViolationSearch:
         """Check some requirements in `net`, which is all that a scenario leaves, or a part of that."""
         query = DeliveryQuery.of(net, requirements, scenario.moved)
         verdict = self._judged(query._replace(connected=connected, with_filters=not self.prunes))
-        verdict = _without(verdict, self._normal)
+        verdict = _without_normal(verdict, self._normal)
         return verdict if connected is None else _with_cuts_apart(verdict, connected)
 
     # Both
@@ -561,7 +561,7 @@ def _with_cuts_apart(verdict: DeliveryVerdict, connected: RequiredPublishers) ->
     return replace(verdict, undelivered=undelivered, cut_beyond=cut_beyond, lost=lost)
 
 
-def _without(verdict: DeliveryVerdict, normal: DeliveryVerdict) -> DeliveryVerdict:
+def _without_normal(verdict: DeliveryVerdict, normal: DeliveryVerdict) -> DeliveryVerdict:
     """Remove the violations of `normal` from a verdict."""
 
     def new(routes: Mapping[Key, int], known: Mapping[Key, int]) -> dict[Key, int]:

@@ -46,10 +46,10 @@ from momlint.prove.bridged.confirm import CrossCheck, Engines, Queries
 from momlint.prove.bridged.failures.exemptions import ScenarioExemptions
 from momlint.prove.bridged.graph.copies import Copy
 from momlint.prove.bridged.loops.search import Outcomes
+from momlint.prove.bridged.specifications.fleets import twins_in_failures
 from momlint.prove.bridged.specifications.paths import CopyStates, PathModel, SpecCase, SpecMessage, resolved
-from momlint.prove.bridged.specifications.twins import twins_in_failures
 from momlint.prove.bridged.stores.availability import StoppedStore, StoreAvailability, situations_of
-from momlint.prove.bridged.stores.detours import (
+from momlint.prove.bridged.stores.stalled_routes import (
     Stopper,
     StoppersAnywhere,
     StoreTrial,

@@ -48,7 +48,7 @@ from momlint.model.formulas.vocabulary import names_of, with_normal_operation
 from momlint.prove.bridged.graph.arrivals import with_demand
 from momlint.prove.bridged.graph.classes import Classes, published_topics
 from momlint.prove.bridged.graph.copies import MAX_STATES, Copy, Guards, sends
-from momlint.prove.bridged.specifications.twins import StandIns
+from momlint.prove.bridged.specifications.fleets import StandIns
 from momlint.prove.temporal import refute_ltl
 
 if TYPE_CHECKING:

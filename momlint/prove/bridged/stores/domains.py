@@ -28,7 +28,7 @@ from momlint.prove.bridged.deliveries.violations import DeliveryVerdict
 from momlint.prove.bridged.failures.survival import Survival
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.prove.bridged.stores.availability import StoreAvailability
-from momlint.prove.bridged.stores.detours import StalledRouteSearch, Stopper, Stoppers
+from momlint.prove.bridged.stores.stalled_routes import StalledRouteSearch, Stopper, Stoppers
 from momlint.prove.conclusions import Ledger
 from momlint.prove.stores.domains import (
     OUTSIDE_KUBERNETES,

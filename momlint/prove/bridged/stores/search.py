@@ -28,7 +28,7 @@ from momlint.prove.bridged.stores.availability import (
     UnknownStore,
     situations_of,
 )
-from momlint.prove.bridged.stores.detours import Detours, Stoppers, TrialSpread, trials_of
+from momlint.prove.bridged.stores.stalled_routes import Detours, Stoppers, TrialSpread, trials_of
 from momlint.prove.conclusions import Ledger
 
 if TYPE_CHECKING:

@@ -70,7 +70,7 @@ from momlint.rules.bridged.deliveries.undelivered import unreceived_publications
 from momlint.rules.conclusions import Conclusion, Conclusions
 
 if TYPE_CHECKING:
-    from momlint.prove.bridged.failures.levels import LevelSearch
+    from momlint.prove.bridged.failures.service_levels import LevelSearch
 
 
 UNFINISHED: Final = "the search did not follow all published messages"

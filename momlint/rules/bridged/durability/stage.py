@@ -147,8 +147,8 @@ def _has_standby_queues(context: BridgedContext) -> bool:
 
 
 def _flooded_queues(context: BridgedContext) -> Iterator[Conclusion]:
+    from momlint.prove.bridged.durability.flooded_queues import flooded_entries
     from momlint.rules.bridged.durability.backlogs import queues_of
-    from momlint.rules.bridged.durability.floods import flooded_entries
 
     outcomes = context.outcomes
     yield from flooded_entries(outcomes, outcomes.listed.durable, queues_of(context, outcomes.net))
@@ -159,7 +159,7 @@ def losses_in_outages(
 ) -> Iterator[Conclusion]:
     """Yield the links that lose durable messages while they are down. One that may lose them is a gap."""
     from momlint.prove.bridged.durability.outages import check_link_outages
-    from momlint.rules.bridged.durability.acknowledged import missing_streams
+    from momlint.rules.bridged.durability.lossy_stores import missing_streams
     from momlint.rules.bridged.durability.outages import outage_findings
 
     net, durable, cross_check = context.outcomes.net, context.outcomes.listed.durable, context.outcomes.cross_check
@@ -206,7 +206,7 @@ def _stranded_backlogs(
     overflows: Overflows | None,
 ) -> Iterator[Conclusion]:
     """Yield the backlogs that a link sends to a standby, from which they do not reach their subscribers."""
-    from momlint.prove.bridged.durability.failover import backlog_moves
+    from momlint.prove.bridged.durability.failover_backlogs import backlog_moves
     from momlint.rules.bridged.durability.standbys import stranded_backlog_finding
 
     has_moves = False
@@ -254,16 +254,16 @@ def _with_lossy_settings(context: BridgedContext, drafts: list[Draft]) -> Iterat
     if not (context.topology.clusters or any(link.backlogs for link in context.topology.links)):
         yield from drafts
         return
-    from momlint.prove.bridged.durability.lossy_stores import Loss, LossyStores
+    from momlint.prove.bridged.durability.lossy_stores import LossySetting, LossyStores
     from momlint.prove.bridged.stores.routes import RouteFinder
-    from momlint.rules.bridged.durability.acknowledged import draft_of
+    from momlint.rules.bridged.durability.lossy_stores import lossy_setting_finding
 
     finder, has_files = RouteFinder(context.outcomes.net), context.loaded.configuration is not None
     stores = LossyStores(finder, context.loaded.link_durability() if has_files else None)
     if not stores.may_exist():
         yield from drafts
         return
-    losses: dict[object, tuple[Loss, list[Requirement]]] = {}
+    losses: dict[object, tuple[LossySetting, list[Requirement]]] = {}
     for ends in finder.ends(context.outcomes.listed.durable):
         for loss in dict.fromkeys(stores.on_route(ends)):
             losses.setdefault(context.where(loss.place), (loss, []))[1].append(ends.requirement)
@@ -275,7 +275,7 @@ def _with_lossy_settings(context: BridgedContext, drafts: list[Draft]) -> Iterat
     kept = [draft for draft in drafts if draft.code == "MOM820" or context.where(draft.place) not in certain]
     reported = {context.where(draft.place) for draft in kept}
     yield from kept
-    yield from (draft_of(*found) for position, found in losses.items() if position not in reported)
+    yield from (lossy_setting_finding(*found) for position, found in losses.items() if position not in reported)
 
 
 # Restarts

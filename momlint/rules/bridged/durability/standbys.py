@@ -19,7 +19,7 @@ from momlint.model.bridged.filters import Tokens
 from momlint.model.bridged.form import Arc, BridgedNetwork
 from momlint.model.bridged.topic_sets import TopicSets, whole
 from momlint.model.facts.selectors import LinkSelector
-from momlint.prove.bridged.durability.failover import ReplaySearch, StrandedBacklog
+from momlint.prove.bridged.durability.failover_backlogs import ReplaySearch, StrandedBacklog
 from momlint.prove.bridged.durability.standbys import EmptyStandby, lacks_backlogs
 from momlint.prove.bridged.graph.arrivals import members_of
 from momlint.rules.bridged.deliveries.undelivered import UnreadName, mirrored_names_advice, unread_name

@@ -40,11 +40,11 @@ from momlint.model.topology.resolved import Tolerate
 from momlint.prove.bridged.confirm import Queries
 from momlint.prove.bridged.deliveries.violations import DeliveryVerdict
 from momlint.prove.bridged.failures.colours import Bases, counting_apart
-from momlint.prove.bridged.failures.goals import ViolationGoal, Violations, violations_of
 from momlint.prove.bridged.failures.screening import ScreeningSpread, SuspectCriteria, are_cheaper_to_replay
 from momlint.prove.bridged.failures.single_failures import NormalDeliveries, Shortcuts
+from momlint.prove.bridged.failures.solver_goals import ViolationGoal, Violations, violations_of
 from momlint.prove.bridged.failures.survival import Survival
-from momlint.prove.bridged.failures.suspects import (
+from momlint.prove.bridged.failures.tolerated_failures import (
     LOSS_CODES,
     Suspects,
     TwinFailures,

@@ -43,7 +43,7 @@ if TYPE_CHECKING:
     from momlint.model.bridged.form import Arc
     from momlint.model.bridged.requirements import Requirement
     from momlint.model.topology.service_levels import ServiceLevel
-    from momlint.prove.bridged.failures.levels import LevelSearch
+    from momlint.prove.bridged.failures.service_levels import LevelSearch
     from momlint.rules.bridged.failures.scenarios import Failures
 
 
@@ -85,7 +85,7 @@ def _search_scenarios(
 ) -> FailureResults:
     """Search the scenarios of each service level. The first level is the widest, and covers the failures of all."""
     from momlint.prove.bridged.failures.colours import ScreenedLevels
-    from momlint.prove.bridged.failures.levels import level_searches
+    from momlint.prove.bridged.failures.service_levels import level_searches
     from momlint.rules.bridged.failures.failover import assumed_of_moving_links
     from momlint.rules.bridged.failures.scenarios import Failures
     from momlint.rules.wording import merged_findings
@@ -164,7 +164,7 @@ def failed_failover_targets(context: BridgedContext, verdict: DeliveryVerdict | 
 
 
 def _failed_targets_of_level(search: LevelSearch) -> Iterator[Draft]:
-    from momlint.prove.bridged.failures.levels import ends_of
+    from momlint.prove.bridged.failures.service_levels import ends_of
     from momlint.rules.bridged.failures.failover import failed_targets
 
     topology = search.outcomes.net.topology

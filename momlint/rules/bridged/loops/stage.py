@@ -78,7 +78,7 @@ def _replayed_backlogs(context: BridgedContext) -> Iterator[Conclusion]:
     """Yield the notes about replayed backlogs. Unless the search excludes those, they limit the verdict."""
     if context.request.is_trial or not any(link.alternatives for link in context.topology.links):
         return
-    from momlint.prove.bridged.durability.failover import ReplaySearch
+    from momlint.prove.bridged.durability.failover_backlogs import ReplaySearch
     from momlint.rules.bridged.durability.standbys import replay_notes
 
     search = ReplaySearch(context.outcomes.net, context.loaded.link_durability())

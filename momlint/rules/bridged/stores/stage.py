@@ -32,7 +32,7 @@ from momlint.rules.conclusions import Conclusion, Conclusions, gaps_among
 
 if TYPE_CHECKING:
     from momlint.model.facts.stores import Store
-    from momlint.prove.bridged.failures.levels import LevelSearch
+    from momlint.prove.bridged.failures.service_levels import LevelSearch
 
 
 @dataclass(frozen=True)
@@ -82,7 +82,7 @@ def _search_level(
     context: BridgedContext, ledger: Ledger, level: LevelSearch, *, has_routes: bool
 ) -> Iterator[Conclusion]:
     """Check the stores of one service level. The searches record the states of its entries in the `ledger`."""
-    from momlint.rules.bridged.stores.check import StoreCheck
+    from momlint.rules.bridged.stores.availability import StoreCheck
 
     tolerate, topics, _ = level.level
     if not (topics or _has_designed_cluster(context)):

@@ -9,7 +9,7 @@ from random import Random
 
 import pytest
 
-from momlint.prove.bridged.failures import screening, survival, suspects
+from momlint.prove.bridged.failures import screening, survival, tolerated_failures
 from momlint.prove.bridged.failures.screening import Risks, Screening
 from momlint.rules.bridged.deliveries import requirements
 from tests.prove.bridged.requirements.comparison import disagreements
@@ -25,7 +25,7 @@ SEEDS = seeds(12)
 
 def test_every_division_agrees_with_the_walker(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     # These small topologies get the reductions of large ones.
-    monkeypatch.setattr(suspects, "FEW_FAILURES", 0)
+    monkeypatch.setattr(tolerated_failures, "FEW_FAILURES", 0)
     monkeypatch.setattr(screening, "MANY_ALIKE", 2)
     monkeypatch.setattr(survival, "PRUNE_FROM", 0)
     monkeypatch.setattr(requirements, "_MAX_DETOUR_BROKERS", 0)

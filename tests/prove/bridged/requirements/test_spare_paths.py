@@ -7,7 +7,7 @@ import networkx as nx
 import pytest
 
 import momlint
-from momlint.prove.bridged.failures import graphs, suspects
+from momlint.prove.bridged.failures import solver_graphs, tolerated_failures
 from momlint.prove.bridged.failures.survival import Survival
 from momlint.report import render
 from tests.support.budget import seeds
@@ -36,8 +36,8 @@ def survives(graph, hops, subscriber, links):
 @pytest.mark.parametrize("seed", seeds(2))
 @pytest.mark.parametrize(("hops", "links"), [(3, 1), (3, 2), (5, 2)])
 def test_the_verdict_is_that_of_every_failure(tmp_path, monkeypatch, seed, hops, links):
-    monkeypatch.setattr(graphs, "_MAX_REMEMBERING_HOPS", 0)
-    monkeypatch.setattr(suspects, "FEW_FAILURES", 0)
+    monkeypatch.setattr(solver_graphs, "_MAX_REMEMBERING_HOPS", 0)
+    monkeypatch.setattr(tolerated_failures, "FEW_FAILURES", 0)
     graph = nx.random_regular_graph(3, 8, seed)
     is_proved = mesh(tmp_path, graph, hops, 7, links)["verdict"]["status"] == "proved"
     assert is_proved == survives(graph, hops, 7, links)

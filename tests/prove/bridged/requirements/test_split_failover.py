@@ -10,7 +10,7 @@ import pytest
 
 import momlint
 from momlint.cli import main
-from momlint.prove.bridged.failures import suspects
+from momlint.prove.bridged.failures import tolerated_failures
 from momlint.solvers.nusmv import run
 from tests.prove.bridged.requirements.comparison import disagreements
 from tests.prove.bridged.requirements.expected import expected_of
@@ -36,7 +36,7 @@ INTERESTS = "publications: [{at: a, filter: t}]\nsubscriptions: [{at: a, filter:
 
 @pytest.fixture(autouse=True)
 def _always_ask_the_solver(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(suspects, "FEW_FAILURES", 0)
+    monkeypatch.setattr(tolerated_failures, "FEW_FAILURES", 0)
 
 
 def split(seed: int) -> Deployment:

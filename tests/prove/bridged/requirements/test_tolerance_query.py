@@ -14,7 +14,7 @@ import pytest
 import momlint
 from momlint.base.errors import TooLarge
 from momlint.prove.bridged.confirm import CrossCheck
-from momlint.prove.bridged.failures import goals, graphs, suspects
+from momlint.prove.bridged.failures import solver_goals, solver_graphs, tolerated_failures
 from momlint.report import render
 from momlint.rules.bridged.failures import scenarios
 from momlint.solvers.bridged.failures import NEVER, FailureModel
@@ -34,7 +34,7 @@ PROMISES = ({"brokers": 1}, {"brokers": 2}, {"brokers": 2}, {"brokers": 3}, {"li
 
 @pytest.fixture(autouse=True)
 def _always_ask_the_solver(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(suspects, "FEW_FAILURES", 0)
+    monkeypatch.setattr(tolerated_failures, "FEW_FAILURES", 0)
 
 
 def tolerant(seed: int) -> Deployment:
@@ -66,7 +66,7 @@ def test_the_query_agrees_with_the_walker_and_with_the_graph_engine(seed: int, t
 def test_a_query_without_demand_and_visited_sets_misses_nothing(
     seed: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(graphs, "_MAX_REMEMBERING_HOPS", 0)
+    monkeypatch.setattr(solver_graphs, "_MAX_REMEMBERING_HOPS", 0)
     rng = Random(seed)
     file = write(tolerant(seed), tmp_path)
     demands = ("", '"demand_hops": 9, ', '"demand_hops": 9, ', f'"demand_hops": {rng.choice((2, 4, 9))}, ')
@@ -81,7 +81,7 @@ def test_a_query_about_prefixes_misses_nothing(seed: int, tmp_path: Path, monkey
     def too_many_names(*_: object) -> None:
         raise TooLarge
 
-    monkeypatch.setattr(goals, "Follower", lambda *_: SimpleNamespace(follow=too_many_names))
+    monkeypatch.setattr(solver_goals, "Follower", lambda *_: SimpleNamespace(follow=too_many_names))
     rng = Random(seed)
     deployment = layered(rng)
     lines = [Line("#", "out", "a/", "a/p/")] * 6 + [Line("#", "out", "a/", "p/"), Line("#", "out", "a/p/", "a/")]

@@ -9,13 +9,13 @@ from momlint.findings import Affected, Draft, RelatedDraft
 from momlint.model.bridged.form import BridgedNetwork
 from momlint.model.bridged.requirements import Requirement
 from momlint.model.topology.membership import declared_members
-from momlint.prove.bridged.durability.lossy_stores import Loss, entries_without_stream
+from momlint.prove.bridged.durability.lossy_stores import LossySetting, entries_without_stream
 
 #: The fewest copies of which a majority survives a failure.
 _ADVISED_COPIES = 3
 
 
-def draft_of(loss: Loss, requirements: Sequence[Requirement]) -> Draft:
+def lossy_setting_finding(loss: LossySetting, requirements: Sequence[Requirement]) -> Draft:
     """Return the finding about a loss, which affects some requirements."""
     first = requirements[0]
     if loss.is_certain:

@@ -16,8 +16,8 @@ from momlint.prove.bridged.stores.availability import (
     StoreViolation,
     UnknownStore,
 )
-from momlint.prove.bridged.stores.detours import TrialSpread
 from momlint.prove.bridged.stores.search import StoreSearch
+from momlint.prove.bridged.stores.stalled_routes import TrialSpread
 from momlint.prove.conclusions import Ledger
 from momlint.rules.bridged.stores.clusters import DesignFindings, StoreFindings
 

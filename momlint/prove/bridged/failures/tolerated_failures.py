@@ -33,8 +33,6 @@ from momlint.model.bridged.scenarios import (
     tolerated,
 )
 from momlint.model.topology.resolved import Tolerate
-from momlint.prove.bridged.failures.goals import Goals, ViolationGoal, Violations, violations_of
-from momlint.prove.bridged.failures.graphs import Graphs
 from momlint.prove.bridged.failures.screening import (
     Risks,
     Screening,
@@ -44,6 +42,8 @@ from momlint.prove.bridged.failures.screening import (
     moves_anything,
     refine_faults,
 )
+from momlint.prove.bridged.failures.solver_goals import Goals, ViolationGoal, Violations, violations_of
+from momlint.prove.bridged.failures.solver_graphs import Graphs
 from momlint.prove.bridged.failures.survival import Survival
 from momlint.prove.bridged.graph.known_faults import Faults
 from momlint.prove.bridged.loops.search import Outcomes

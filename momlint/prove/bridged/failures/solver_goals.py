@@ -27,7 +27,7 @@ from momlint.model.topology.resolved_clients import ClientEnd
 from momlint.prove.bridged.deliveries.paths import unprotected_holders
 from momlint.prove.bridged.deliveries.routes import may_keep_long_copy
 from momlint.prove.bridged.deliveries.violations import DeliveryVerdict, subset_of
-from momlint.prove.bridged.failures.graphs import (
+from momlint.prove.bridged.failures.solver_graphs import (
     BoundedScope,
     Graphs,
     Unrolled,
