@@ -6,7 +6,7 @@ since: "0.1.0"
 reported_by:
   - model/topology/short_forms/row_tables.py
   - readers/products/config_tree.py
-  - readers/products/kafka/mirrors/connect_api.py
+  - readers/products/kafka/mirrors/connect.py
   - readers/products/mqtt/hocon_syntax.py
   - readers/products/rabbitmq/syntax/json_syntax.py
   - readers/products/xml_syntax.py

@@ -16,12 +16,12 @@ reported_by:
   - readers/inputs/paths/stopped_brokers.py
   - readers/products/aws/losses/assessment.py
   - readers/products/aws/losses/refusals.py
-  - readers/products/kafka/access/certificate_users.py
+  - readers/products/kafka/access/logins.py
   - readers/products/kafka/clustering/forming.py
-  - readers/products/kafka/nodes/entity_operators.py
-  - readers/products/kafka/nodes/strays.py
-  - readers/products/kafka/packaging/strimzi.py
-  - readers/products/kafka/packaging/strimzi_certificates.py
+  - readers/products/kafka/nodes/declared_launch.py
+  - readers/products/kafka/nodes/server_launch.py
+  - readers/products/kafka/packaging/strimzi_clients.py
+  - readers/products/kafka/packaging/strimzi_mirrors.py
   - readers/products/mqtt/emqx_bridges.py
   - readers/products/mqtt/emqx_rules.py
   - readers/products/mqtt/mosquitto.py

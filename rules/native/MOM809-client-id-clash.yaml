@@ -6,7 +6,7 @@ since: "0.1.0"
 file: mosquitto.conf
 reported_by:
   - readers/checks/find_client_id_clashes.py
-  - readers/products/kafka/packaging/mirror_workers.py
+  - readers/products/kafka/packaging/strimzi_mirrors.py
 traits:
   has_bridged_fix: true
 verdict:

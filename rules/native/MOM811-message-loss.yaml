@@ -13,9 +13,7 @@ reported_by:
   - readers/products/aws/chains.py
   - readers/products/aws/link_checks.py
   - readers/products/aws/losses/dropped_messages.py
-  - readers/products/kafka/mirrors/checkpoints.py
-  - readers/products/kafka/mirrors/connectors.py
-  - readers/products/kafka/mirrors/target_sizes.py
+  - readers/products/kafka/mirrors/connect.py
   - readers/products/mqtt/emqx_rules.py
   - readers/products/rabbitmq/exchanges/contradictions.py
   - readers/products/rabbitmq/exchanges/losses.py

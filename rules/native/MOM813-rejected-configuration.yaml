@@ -16,19 +16,17 @@ reported_by:
   - readers/products/aws/packaging/reader.py
   - readers/products/catalogues/checking.py
   - readers/products/kafka/mirrors/flows.py
-  - readers/products/kafka/mirrors/legacy.py
+  - readers/products/kafka/mirrors/launch.py
   - readers/products/kafka/mirrors/reader.py
-  - readers/products/kafka/mirrors/topic_lists.py
-  - readers/products/kafka/mirrors/typed_values.py
   - readers/products/kafka/nodes/setting_checks.py
-  - readers/products/kafka/packaging/mirror_workers.py
-  - readers/products/kafka/packaging/strimzi_neighbours.py
+  - readers/products/kafka/packaging/strimzi_mirrors.py
+  - readers/products/kafka/packaging/strimzi_validation.py
   - readers/products/kafka/packaging/written_plan.py
   - readers/products/mqtt/bridges.py
-  - readers/products/mqtt/emqx_settings.py
+  - readers/products/mqtt/emqx.py
   - readers/products/mqtt/hocon_syntax.py
   - readers/products/mqtt/mosquitto.py
-  - readers/products/mqtt/mosquitto_refusals.py
+  - readers/products/mqtt/mosquitto_validation.py
   - readers/products/nats/accounts.py
   - readers/products/nats/jetstream/refusals.py
   - readers/products/nats/jetstream/refused_commands.py

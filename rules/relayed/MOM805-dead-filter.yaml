@@ -18,9 +18,7 @@ reported_by:
   - readers/products/kafka/access/idle_grants.py
   - readers/products/kafka/mirrors/flows.py
   - readers/products/kafka/mirrors/reader.py
-  - readers/products/kafka/mirrors/topic_lists.py
   - readers/products/mqtt/emqx_bridges.py
-  - readers/products/mqtt/nanomq_entries.py
   - readers/products/mqtt/vernemq.py
   - readers/products/nats/jetstream/routes.py
   - readers/products/rabbitmq/objects/bindings.py

@@ -4,7 +4,7 @@ title: Messages loop and their topic grows on every pass
 severity: error
 since: "0.1.0"
 reported_by:
-  - readers/products/kafka/mirrors/mirror_links.py
+  - readers/products/kafka/mirrors/links.py
   - rules/bridged/loops/findings.py
 traits:
   reports_bridged_loop: true

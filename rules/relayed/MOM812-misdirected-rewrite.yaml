@@ -4,10 +4,10 @@ title: A prefix remapping produces unexpected topics
 severity: warning
 since: "0.1.0"
 reported_by:
-  - readers/products/mqtt/mosquitto_topics.py
-  - readers/products/mqtt/nanomq_entries.py
+  - readers/products/mqtt/emqx_bridges.py
+  - readers/products/mqtt/mosquitto.py
   - readers/products/mqtt/rsmb.py
-  - readers/products/mqtt/vernemq_topics.py
+  - readers/products/mqtt/vernemq.py
   - rules/bridged/filters.py
 traits:
   judges_filter_use: true

@@ -26,7 +26,7 @@ from momlint.model.topology.covering import TopicIndex, covers
 from momlint.model.topology.resolution.designed_members import namesakes_in
 from momlint.model.written_files import KAFKA_JOB
 from momlint.prove.bridged.stores.routes import RouteFinder
-from momlint.readers.products.kafka.clustering.mirror_stores import REMOTE_TOPIC
+from momlint.readers.products.kafka.clustering.mirrored_topics import REMOTE_TOPIC
 
 if TYPE_CHECKING:
     from momlint.model.facts.stores import Cluster, Location, Store

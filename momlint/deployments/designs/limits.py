@@ -13,7 +13,7 @@ from momlint.model.topology.covering import covers, overlap
 from momlint.model.topology.design import filters_of
 from momlint.model.topology.resolved import Link, Topology
 from momlint.prove.bridged.stores.routes import RouteFinder
-from momlint.readers.products.kafka.clustering.mirror_stores import REMOTE_TOPIC
+from momlint.readers.products.kafka.clustering.mirrored_topics import REMOTE_TOPIC
 
 
 class DeployedLimits:

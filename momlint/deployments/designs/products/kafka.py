@@ -23,8 +23,8 @@ from momlint.model.network.clusters import location_of
 from momlint.model.topology.covering import covers
 from momlint.model.topology.partitions import StatedPartitions
 from momlint.prove.bridged.stores.routes import RouteFinder
-from momlint.readers.products.kafka.clustering.mirror_stores import REMOTE_TOPIC
-from momlint.readers.products.kafka.clustering.retention import retention_of
+from momlint.readers.products.kafka.clustering.mirrored_topics import REMOTE_TOPIC
+from momlint.readers.products.kafka.clustering.topics import retention_of
 from momlint.readers.products.kafka.membership import is_server
 from momlint.readers.products.kafka.mirrors.flows import MirrorFlow, flow_of
 from momlint.readers.products.kafka.model.declared import declared_topics

@@ -30,7 +30,7 @@ def _report_grants(linker: Linker, mirror_targets: set[str]) -> None:
 
             brokers[0].problems += idle_grants(servers, name, is_mirror_target=name in mirror_targets)
             if servers[0].certificate_ports:
-                from momlint.readers.products.kafka.access.certificate_users import CertificateUsers
+                from momlint.readers.products.kafka.access.logins import CertificateUsers
 
                 brokers[0].problems += CertificateUsers(servers).refused_commands(name)
 
@@ -44,14 +44,13 @@ def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
     linker.guard = {"once": False}
     clusters = clusters_among([*filter(is_server, brokers)], peers.resolutions)
     if mirrors:
-        from momlint.readers.products.kafka.mirrors.mirror_links import link_flows
-        from momlint.readers.products.kafka.mirrors.mirror_rights import apply_acls
+        from momlint.readers.products.kafka.mirrors.links import apply_acls, link_flows
 
         names, targets = link_flows(linker, mirrors, dialled_clusters(mirrors, clusters, peers), len(clusters))
         apply_acls(linker, mirrors, clusters)
     names = name_clusters(brokers, names, peers)
     if any(route.size_limit for mirror in mirrors for route in mirror.routes):
-        from momlint.readers.products.kafka.mirrors.target_sizes import check_target_sizes
+        from momlint.readers.products.kafka.mirrors.connect import check_target_sizes
 
         check_target_sizes(linker.brokers, names)
     linker.rename(names)
@@ -78,7 +77,7 @@ def _attachment(
     request: AttachmentRequest, brokers: Sequence[Broker], names: Mapping[NodeId, str]
 ) -> Attachment | Unattached:
     """Attach a client to the cluster that has its bootstrap server."""
-    from momlint.readers.products.kafka.mirrors.hosts import canonical
+    from momlint.readers.products.kafka.mirrors.flows import canonical
 
     if request.protocol != "kafka" or request.address is None:
         return Unattached(phrase("cluster-refuses-protocol", protocol=request.protocol))

@@ -13,7 +13,7 @@ from momlint.model.network.locations import At
 from momlint.model.network.model import Filter, Route
 from momlint.model.network.rights import Grant, RefusingRule, RequiredRight
 from momlint.readers.products.mqtt.filters import covers, intersection, is_filter, narrowed, overlap, published
-from momlint.readers.products.mqtt.line_ends import CONVERT, first_joined_line
+from momlint.readers.products.mqtt.mosquitto_syntax import CONVERT, first_joined_line
 from momlint.source.decoding import decode
 from momlint.source.files import File
 from momlint.source.origin import Sourced

@@ -1,8 +1,13 @@
-"""Converts Mosquitto and VerneMQ bridges, which have the same topic lines, to routes."""
+"""Converts Mosquitto and VerneMQ bridges, which have the same topic lines, to routes.
+
+Derives the guarantees of a Mosquitto or VerneMQ bridge from its settings.
+"""
 
 from __future__ import annotations
 
+import hashlib
 import re
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from enum import Enum, auto
 from itertools import combinations, product
@@ -11,13 +16,13 @@ from typing import Final
 
 from momlint.base.phrasing import phrase
 from momlint.model.facts.forwarding import FORWARDING
+from momlint.model.facts.link_traits import ALWAYS_ON, PERSISTENCE, RETAIN, TLS
 from momlint.model.network.addresses import Address
 from momlint.model.network.hop_facts import SizeLimit
 from momlint.model.network.locations import At, Token
 from momlint.model.network.model import ClientId, End, Filter, Route
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.mqtt.filters import is_filter, overlap
-from momlint.readers.products.mqtt.guarantees import SWITCHES, bridge_guarantees, settings_digest
 from momlint.readers.products.mqtt.samples import record_topic, with_samples
 from momlint.readers.products.mqtt.sessions import WITH_QOS, bridge_durability, with_levels
 from momlint.readers.products.settings import widest_filter
@@ -33,6 +38,12 @@ FILTER_HELP: Final = "`+` must be a whole level, and `#` must be the whole last 
 _MAX_PAIRS: Final = 5_000
 _READING_ORDER: Final = attrgetter("text", "line")
 _SHARED: Final = re.compile(r"\$share/([^/+#]+)/(?=.)")
+
+#: The settings whose value decides a guarantee.
+SWITCHES: Final = ("cleansession", "local_cleansession", "start_type", "bridge_outgoing_retain", "bridge_insecure")
+_TLS_KEYS: Final = ("bridge_cafile", "bridge_capath", "bridge_psk")
+_IDENTIFIERS: Final = ("connection", "address", "addresses", "remote_clientid", "clientid", "local_clientid")
+_ON: Final = ("true", "1", "on")
 
 
 @dataclass(slots=True)
@@ -289,3 +300,27 @@ def _is_wrong(broker: BrokerBuilder, topic: TopicLine) -> bool:
             )
         return True
     return False
+
+
+def bridge_guarantees(settings: Mapping[str, str], *, tls: bool) -> frozenset[str]:
+    """Return the guarantees of a bridge. Both products keep the session by default."""
+
+    def is_on(key: str, *, default: bool = False) -> bool:
+        return settings[key].partition(" ")[0] in _ON if key in settings else default
+
+    tls = tls or any(key in settings for key in _TLS_KEYS) or is_on("bridge_tls_use_os_certs")
+    holds = {
+        TLS: tls,
+        "TLS host name verification": tls and not is_on("bridge_insecure") and not is_on("insecure"),
+        PERSISTENCE: not is_on("cleansession"),
+        "a persistent session at the local broker": not is_on("local_cleansession", default=is_on("cleansession")),
+        ALWAYS_ON: settings.get("start_type", "automatic").startswith("automatic"),
+        RETAIN: is_on("bridge_outgoing_retain", default=True),
+    }
+    return frozenset(name for name, value in holds.items() if value)
+
+
+def settings_digest(settings: Iterable[tuple[str, str]]) -> str:
+    """Return a digest of a bridge's settings, without its name, client ids and addresses."""
+    lines = sorted([f"{key}\0{value}" for key, value in settings if key not in _IDENTIFIERS])
+    return hashlib.blake2s("\0".join(lines).encode("utf-8", "surrogatepass")).hexdigest()

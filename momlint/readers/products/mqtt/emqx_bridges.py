@@ -1,6 +1,14 @@
 """Converts the MQTT bridges, connectors and rules of EMQX and NanoMQ to routes.
 
 Bridges to other systems, such as databases, are not routes.
+
+States how a bridge or a connector of EMQX or NanoMQ connects and logs in.
+
+Derives the guarantees and the durability of an EMQX or NanoMQ bridge from its settings.
+
+Finds the bridge settings that NanoMQ's HOCON parser ignores or cannot use. These depend on the version.
+
+A file without a stated version may be for any release that understands it.
 """
 
 from __future__ import annotations
@@ -10,22 +18,24 @@ from typing import Final
 
 from momlint.base.hosts import is_loopback
 from momlint.base.phrasing import phrase
+from momlint.base.versions import Version
 from momlint.findings.verdict import Condition
+from momlint.model.facts.durability import KEPT, UNSTATED, Durability, worst
+from momlint.model.facts.link_traits import ALWAYS_ON, PERSISTENCE, TLS
 from momlint.model.network.addresses import Address
+from momlint.model.network.broker import BrokerView
+from momlint.model.network.durability import lost_by
 from momlint.model.network.hop_facts import Connection, Prerequisite
 from momlint.model.network.locations import At, Token
 from momlint.model.network.model import ClientId, End, Filter, Route
+from momlint.model.network.users import UNKNOWN_CREDENTIALS
 from momlint.readers.products.builder import BrokerBuilder
-from momlint.readers.products.config_tree import ConfigEntry, Map, Value
+from momlint.readers.products.config_tree import ConfigEntry, ConfigScalar, Items, Map, Value
 from momlint.readers.products.context import ReaderContext
-from momlint.readers.products.mqtt.bridge_flag import record_flag
-from momlint.readers.products.mqtt.emqx_connections import connection_of
-from momlint.readers.products.mqtt.emqx_echoes import ConnectorSession, prevent_echoes
-from momlint.readers.products.mqtt.emqx_guarantees import durability_of, with_guarantees
-from momlint.readers.products.mqtt.emqx_republishing import republishing, with_direct_dispatch
-from momlint.readers.products.mqtt.emqx_rules import RuleReader
-from momlint.readers.products.mqtt.emqx_sql import parse_sql
-from momlint.readers.products.mqtt.hocon_values import (
+from momlint.readers.products.mqtt.connections import MQTT, WEBSOCKETS, logins_of
+from momlint.readers.products.mqtt.emqx_loop_prevention import ConnectorSession, prevent_echoes, record_flag
+from momlint.readers.products.mqtt.emqx_rules import RuleReader, parse_sql, republishing, with_direct_dispatch
+from momlint.readers.products.mqtt.hocon_syntax import (
     entry_at,
     is_off,
     is_set,
@@ -35,8 +45,8 @@ from momlint.readers.products.mqtt.hocon_values import (
     text_of,
     value_of,
 )
-from momlint.readers.products.mqtt.nanomq_entries import ignores_enable, is_usable
 from momlint.readers.products.mqtt.server import server_of
+from momlint.readers.products.mqtt.sessions import clean_session, qos_durability
 from momlint.readers.products.settings import (
     MAX_UNKNOWN,
     peer_address,
@@ -48,6 +58,11 @@ from momlint.source.gaps import Effect
 from momlint.source.template_variables import unknown_names
 
 _EGRESS_TOPIC: Final = ("egress", "remote", "topic")
+
+_SWITCH: Final = {"true": True, "on": True, "false": False, "off": False}
+_NANOMQ_TLS: Final = {"mqtt-tcp": False, "tls+mqtt-tcp": True}
+
+_KEYS = ("local_topic", "remote_topic")
 
 
 def read_bridges(broker: BrokerBuilder, root: Map, context: ReaderContext, *, flat: bool) -> None:
@@ -347,3 +362,135 @@ class _Reader(RuleReader):
             client = value_of(block.get("clientid"))
             group = self.rule_clients.setdefault(client, name) if client else None
             self.broker.routes.append(republishing(name, sql.at, filters, group))
+
+
+def connection_of(
+    broker: BrokerBuilder, address: Address, block: Map, *, is_final: bool, is_deployed: bool
+) -> Connection:
+    """Return the connection that `block` configures.
+
+    `is_final` means that no script or template changes it. Unless `is_deployed`, a missing login may be added later.
+    """
+    scheme = address.text.rpartition("://")[0].lower()
+    if scheme in ("ws", "wss"):
+        service = WEBSOCKETS
+    elif "quic" in scheme:
+        service = ""
+    else:
+        service = MQTT
+    if not is_final or block.partial:
+        return Connection(address.at, address, service)
+    ssl = block.get("ssl")
+    options = map_of(ssl) or block
+    if broker.kind == "nanomq":
+        uses_tls = _NANOMQ_TLS.get(scheme)
+    elif scheme or options.partial:
+        uses_tls = None
+    else:
+        switch = options.get("enable") if map_of(ssl) else ssl
+        uses_tls = False if switch is None else _SWITCH.get(value_of(switch))
+    has_certificate = None if options.partial else bool(options.get("certfile", "psk_ciphers"))
+    user, password = text_of(block.get("username")), text_of(block.get("password"))
+    logins = logins_of(broker, user, password, is_deployed=is_deployed)
+    # EMQX reads a password that starts with `file://` from that file, and a static client id may have its own login.
+    if password is not None and password.text.startswith("file://"):
+        logins = logins_of(broker, user, None, is_deployed=False)
+    if block.get("static_clientids"):
+        logins = (UNKNOWN_CREDENTIALS,)
+    return Connection(address.at, address, service, uses_tls, has_certificate=has_certificate, logins=logins)
+
+
+def with_guarantees(route: Route, product: str, blocks: Sequence[Map]) -> Route:
+    """Return a route with its guarantees, given the settings of its bridge and connector.
+
+    Defaults vary between versions, so an unset QoS level is equal only to an unset level of the same product.
+    """
+    guarantees = {ALWAYS_ON}
+    for block in blocks:
+        ssl = block.get("ssl")
+        switch = ssl if map_of(ssl) is None else entry_at(map_of(ssl), "enable")
+        if switch is not None and not is_off(switch):
+            guarantees.add(TLS)
+        if is_off(block.get("clean_start", "cleansession")):
+            guarantees.add(PERSISTENCE)
+    levels = {level.text for level in _levels_of(route, blocks)}
+    if len(levels) > 1:
+        route = route._replace(unmodelled="has several QoS levels, which momlint does not compare")
+    elif levels & {"0", "1", "2"}:
+        route = route._replace(qos={entry.at: int(min(levels)) for entry in route.filters})
+    else:
+        guarantees.add(f"QoS `{min(levels)}`" if levels else f"the default QoS of {product}")
+    return route._replace(guarantees=frozenset(guarantees))
+
+
+def durability_of(broker: BrokerView, route: Route, blocks: Sequence[Map], *, is_flat: bool) -> Durability:
+    """Return whether a bridge's messages survive an outage. `is_flat` is true if it has the format of EMQX 4."""
+    levels = _levels_of(route, blocks)
+    texts = {level.text for level in levels}
+    if texts == {"0"}:
+        return qos_durability(broker, levels[0])
+    is_emqx_5 = broker.kind == "emqx" and not is_flat
+    if not route.outward:
+        clean = next(filter(None, (text_of(block.get("clean_start", "cleansession")) for block in blocks)), None)
+        default = Token("true", route.at) if is_emqx_5 else None
+        return worst(clean_session(broker, "clean_start", clean or default), UNSTATED)
+    if not is_emqx_5:
+        return UNSTATED
+    options = map_of(blocks[0].get("resource_opts"))
+    limit = text_of(options.get("request_ttl", "request_timeout") if options else None) or Token("45s", route.at)
+    advice = "set `resource_opts.request_ttl = infinity` if the buffer has room for the longest outage"
+    buffer = lost_by(broker, limit, limit.text != "infinity", phrase("messages-expire", key="request_ttl"), advice)
+    return worst(buffer, KEPT if texts and texts <= {"1", "2"} else UNSTATED)
+
+
+def _levels_of(route: Route, blocks: Sequence[Map]) -> list[Token]:
+    opposite = ("ingress", "subscription") if route.outward else ("egress", "forwards")
+    return [level for block in blocks for level in _qos_levels(block, (*opposite, "will"))]
+
+
+def _qos_levels(value: Value, skipped: Sequence[str]) -> Iterator[Token]:
+    if isinstance(value, Items):
+        for item in value.values:
+            yield from _qos_levels(item, skipped)
+    elif isinstance(value, Map):
+        for entry in value.entries:
+            if entry.key in ("qos", "local_qos", "remote_qos") and isinstance(entry.value, ConfigScalar):
+                yield Token(entry.value.text, entry.value.at)
+            elif entry.key not in skipped:
+                yield from _qos_levels(entry.value, skipped)
+
+
+def ignores_enable(version: Version) -> bool:
+    """Return whether a release starts every bridge."""
+    return version.at_least(0, 18) and not version.at_least(0, 23, 3)
+
+
+def is_usable(broker: BrokerBuilder, entry: Value, version: Version, *, outward: bool) -> bool:
+    """Return whether an entry of `forwards` or `subscription` passes messages. Report it if not."""
+    # An entry with unread or unknown parts may be valid.
+    if (isinstance(entry, Map) and entry.partial) or (isinstance(entry, ConfigScalar) and unknown_names(entry.text)):
+        return True
+    fields = entry if isinstance(entry, Map) else Map(entry.at)
+    local, remote = (fields.get(key) for key in _KEYS)
+    assumed = version.assumed("NanoMQ", support_of("nanomq").current)
+    if local is None or remote is None:
+        is_current = version.at_least(0, 20) and bool(version.numbers or local or remote)
+        if is_current:
+            help_ = 'write `{local_topic = "…", remote_topic = "…"}`; an empty target keeps the topic'
+            message = phrase("entry-needs-both-topics", assumed=assumed)
+            broker.report("MOM805", entry.at, message, help_, label="never used")
+        return not is_current
+    source = text_of(local if outward else remote)
+    target = text_of(remote if outward else local)
+    maps_wildcards = version.at_least(0, 24, 1) if outward else version.at_least(0, 23, 8)
+    # From 0.20, a target with a wildcard is unusable until the release that maps wildcards in this direction.
+    if target and not maps_wildcards and version.at_least(0, 20) and not {"+", "#"}.isdisjoint(target.text):
+        help_ = "leave the target empty to keep the topic, or upgrade NanoMQ"
+        broker.report("MOM812", target.at, phrase("wildcard-target-too-new", assumed=assumed), help_)
+        return False
+    # From 0.22.2, NanoMQ does not forward `$SYS` topics.
+    if outward and source and source.text.startswith("$SYS") and version.at_least(0, 22, 2):
+        message = phrase("system-topics-not-forwarded", assumed=assumed)
+        broker.report("MOM805", source.at, message, "let the other broker subscribe to them", label="never used")
+        return False
+    return True

@@ -21,7 +21,7 @@ from momlint.readers.products.mqtt.connections import (
     UNRESTRICTED,
     literal_login,
 )
-from momlint.readers.products.mqtt.hocon_values import entry_at, is_off, is_set, last_entries, map_of, text_of, value_of
+from momlint.readers.products.mqtt.hocon_syntax import entry_at, is_off, is_set, last_entries, map_of, text_of, value_of
 from momlint.readers.products.mqtt.server import add_hosts, add_ports
 from momlint.readers.products.settings import NOT_MODELLED
 from momlint.readers.products.support import support_of

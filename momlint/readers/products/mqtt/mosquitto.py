@@ -3,11 +3,16 @@
 `_Reader` goes through the lines in the order in which Mosquitto reads them. It collects the settings of each bridge,
 and passes the other lines to `Listeners`. `RefusalChecker` sees every line, and reports those that stop the broker from
 starting. A gap is template text that momlint cannot evaluate.
+
+Reports an ``include_dir`` that holds only an example of its bridge. The real file often has a password.
+
+Reads a ``topic`` line of a Mosquitto bridge.
 """
 
 from __future__ import annotations
 
 import re
+from collections.abc import Callable, Sequence
 from typing import Final
 
 from momlint.base.phrasing import phrase
@@ -19,14 +24,20 @@ from momlint.model.network.locations import At, Token
 from momlint.model.written_files import UNSUBSCRIBING_PREFIX
 from momlint.readers.formats.containers import Container
 from momlint.readers.products.builder import BrokerBuilder
+from momlint.readers.products.catalogues import leading_number
 from momlint.readers.products.certificates import name_in
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.executable_launch import Program, Startup, options, start
 from momlint.readers.products.mqtt import MOSQUITTO
-from momlint.readers.products.mqtt.bridges import BridgeDoubt, BridgeSettings, add_connection
+from momlint.readers.products.mqtt.bridges import (
+    DIRECTIONS,
+    BridgeDoubt,
+    BridgeSettings,
+    TopicLine,
+    add_connection,
+    has_unknown_options,
+)
 from momlint.readers.products.mqtt.connections import EVERYBODY, UNRESTRICTED
-from momlint.readers.products.mqtt.line_ends import CONVERT, first_joined_line
-from momlint.readers.products.mqtt.mosquitto_assumptions import setting_assumptions
 from momlint.readers.products.mqtt.mosquitto_connections import (
     add_connections,
     add_unknown_connections,
@@ -34,23 +45,29 @@ from momlint.readers.products.mqtt.mosquitto_connections import (
     login_prerequisites,
     size_limit,
 )
-from momlint.readers.products.mqtt.mosquitto_examples import report_examples
-from momlint.readers.products.mqtt.mosquitto_files import STOCK_IMAGE, NeededFiles
-from momlint.readers.products.mqtt.mosquitto_listeners import Listeners
-from momlint.readers.products.mqtt.mosquitto_refusals import RefusalChecker
+from momlint.readers.products.mqtt.mosquitto_listeners import STOCK_IMAGE, Listeners, NeededFiles
 from momlint.readers.products.mqtt.mosquitto_storage import storage_of
 from momlint.readers.products.mqtt.mosquitto_syntax import (
+    CONVERT,
     MosquittoLine,
+    first_joined_line,
     flag_of,
     is_bridge_setting,
     is_known,
     lines_of,
     section_of,
 )
-from momlint.readers.products.mqtt.mosquitto_topics import read_topic
-from momlint.readers.products.mqtt.mosquitto_values import SINCE_2_1, MosquittoRefusal, choices_of
+from momlint.readers.products.mqtt.mosquitto_validation import (
+    BEFORE_2_1,
+    SINCE_2_1,
+    MosquittoRefusal,
+    RefusalChecker,
+    choices_of,
+    setting_assumptions,
+)
 from momlint.readers.products.mqtt.server import add_server
 from momlint.readers.products.mqtt.sessions import check_session
+from momlint.readers.products.product import has_line
 from momlint.readers.products.settings import (
     add_text,
     open_config,
@@ -59,7 +76,7 @@ from momlint.readers.products.settings import (
 )
 from momlint.readers.products.support import support_of
 from momlint.readers.products.templates import report_gap
-from momlint.source.files import File
+from momlint.source.files import File, Files
 from momlint.source.gaps import Effect
 from momlint.source.template_variables import unknown_names
 
@@ -457,3 +474,71 @@ def _has_bad_port(address: Address) -> bool:
     if address.port is not None:
         return not 0 < address.port <= 65535
     return address.text.rpartition("]")[2].count(":") == 1
+
+
+def report_examples(broker: BrokerBuilder, line: MosquittoLine, files: Files) -> None:
+    """Report the example bridges in the folder that `line` includes. Raise `OSError` if one cannot be read."""
+    for suffix in (".example", ".sample", ".dist"):
+        for file in files.folder(broker.file, line.value, f".conf{suffix}"):
+            if has_line(file.data, rb"connection[ \t]"):
+                name = file.name.rpartition("/")[2]
+                message = phrase("example-bridge", name=name)
+                broker.incomplete(
+                    line.at, message, f"if you use the bridge, create `{name.removesuffix(suffix)}` first"
+                )
+
+
+def read_topic(
+    broker: BrokerBuilder, line: MosquittoLine, refuse: Callable[[MosquittoRefusal], None]
+) -> TopicLine | None:
+    """Return the topic line, or report why it cannot be used and return None."""
+    if not line.arguments:
+        refuse(MosquittoRefusal(line.at, phrase("topic-line-without-pattern"), "write `topic <pattern> out`"))
+        return None
+    if line.arguments[0].startswith('"'):
+        line = line.with_words(_unquoted(line, refuse), line.raw)
+    texts, at = line.arguments, line.at
+    # After the direction, `#` starts a comment.
+    if "#" in "".join(texts[2:]):
+        texts = texts[: next((index for index, text in enumerate(texts) if index > 1 and text.startswith("#")), None)]
+        at = at.to(line.words[len(texts) - 1].at)
+    if has_unknown_options(broker, texts, at):
+        return None
+    pattern, direction, qos, local, remote = [*texts, "", "", "", ""][:5]
+    if (direction or "out").lower() not in DIRECTIONS:
+        refuse(
+            MosquittoRefusal(
+                line.words[1].at, phrase("invalid-direction", direction=direction), "write out, in or both"
+            )
+        )
+        return None
+    if qos not in ("", "0", "1", "2") and not unknown_names(qos):
+        if leading_number(qos) not in (0, 1, 2):
+            refuse(MosquittoRefusal(line.words[2].at, phrase("invalid-qos", qos=qos), "write 0, 1 or 2"))
+            return None
+        if not qos.isdigit() and (qos != '""' or local.strip('"')):
+            message = phrase("prefix-as-qos", qos=qos)
+            broker.report("MOM812", line.words[2].at, message, "write 0, 1 or 2 after the direction")
+        qos = str(leading_number(qos))
+    if '""' in texts:
+        pattern, local, remote = ["" if word == '""' else word for word in (pattern, local, remote)]
+    if not pattern and not (local and remote):
+        reason = phrase("empty-pattern-needs-prefixes")
+        refuse(MosquittoRefusal(at, reason, "give the local and the remote topic"))
+        return None
+    outward, inward = DIRECTIONS[(direction or "out").lower()]
+    return TopicLine(pattern, outward, inward, local_prefix=local, remote_prefix=remote, at=at, qos=qos)
+
+
+def _unquoted(line: MosquittoLine, refuse: Callable[[MosquittoRefusal], None]) -> Sequence[Token]:
+    """Join the words of a quoted pattern. Mosquitto 2.1 looks for the closing quote only after the first space."""
+    first, *rest = line.words
+    if first.text.startswith('""') or unknown_names(first.text):
+        return line.words
+    last = next((index for index, word in enumerate(rest) if word.text.endswith('"')), None)
+    if last is None or first.text[1:].endswith('"'):
+        refuse(MosquittoRefusal(first.at, phrase("needless-quotes"), "remove the quotes", SINCE_2_1))
+        return line.words
+    at = first.at.to(rest[last].at)
+    refuse(MosquittoRefusal(at, phrase("space-in-pattern"), "use Mosquitto 2.1, or a topic without spaces", BEFORE_2_1))
+    return [Token(line.raw.split('"')[1], at), *rest[last + 1 :]]

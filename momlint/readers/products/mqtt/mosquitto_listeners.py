@@ -2,36 +2,50 @@
 
 The reader in `mosquitto` passes each line that is not part of a bridge to `Listeners.read`, and then calls `finish`. A
 setting belongs to the preceding ``listener`` line or to the whole broker.
+
+States the files that a Mosquitto container needs in order to start, and to connect its bridges.
+
+States whom a Mosquitto listener admits: its TLS, its users and its limits on the CONNECT packet.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
-from typing import Final
+from typing import Final, NamedTuple
 
 from momlint.base.hosts import ANY_HOST, is_loopback
 from momlint.base.phrasing import phrase
-from momlint.base.versions import CURRENT
+from momlint.base.versions import CURRENT, Version
 from momlint.findings.verdict import Condition
 from momlint.model.facts.forwarding import MOSQUITTO_COPIES_SINCE
 from momlint.model.network.addresses import read_port
-from momlint.model.network.hop_facts import Prerequisite
+from momlint.model.network.hop_facts import Feature, Prerequisite
 from momlint.model.network.locations import TOP, At, Token
 from momlint.model.network.model import Listener
+from momlint.model.network.users import UserList
+from momlint.readers.formats.containers import Container
 from momlint.readers.products.builder import BrokerBuilder
-from momlint.readers.products.container_files import may_change_files
+from momlint.readers.products.catalogues import leading_number
+from momlint.readers.products.config_loading import is_predictable
+from momlint.readers.products.container_files import StockImage, file_prerequisite, has_path, may_change_files
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.mqtt.acl import AclRule, first_invalid_line, first_refused_rule, read_acl, read_user_names
-from momlint.readers.products.mqtt.connections import SERVES_MQTT, SERVES_WEBSOCKETS
-from momlint.readers.products.mqtt.mosquitto_admission import CERTIFICATE_LOGINS, Admission
+from momlint.readers.products.mqtt.connections import (
+    ANY_KEEPALIVE,
+    DEFAULT_KEEPALIVE,
+    RETAINED_WILL,
+    SERVES_MQTT,
+    SERVES_WEBSOCKETS,
+    UNRESTRICTED,
+    WILL_WITH_QOS,
+)
 from momlint.readers.products.mqtt.mosquitto_connections import size_limit
-from momlint.readers.products.mqtt.mosquitto_files import NeededFiles
 from momlint.readers.products.mqtt.mosquitto_syntax import MosquittoLine, flag_of, section_of
-from momlint.readers.products.mqtt.queue_limits import queue_limits
+from momlint.readers.products.mqtt.password_file import read_users
 from momlint.readers.products.mqtt.server import ListenerAccess, add_hosts, server_of
-from momlint.readers.products.mqtt.sessions import QUEUEING, per_listener_queue
+from momlint.readers.products.mqtt.sessions import QUEUEING, per_listener_queue, queue_limits
 from momlint.readers.products.support import support_of
 from momlint.source.files import File
 from momlint.source.template_variables import unknown_names
@@ -42,6 +56,24 @@ _HARMLESS_PLUGIN: Final = re.compile(r"mosquitto_(?:persist_sqlite|password_file
 _ACCESS_PLUGIN: Final = re.compile(r"auth|security|acl|jwt")
 _SERVICES: Final = {"mqtt": SERVES_MQTT, "websockets": SERVES_WEBSOCKETS}
 _DECLARATIONS: Final = ("listener", "port", "bind_address")
+
+STOCK_IMAGE: Final = StockImage(
+    (
+        "/mosquitto/config/mosquitto.conf",
+        "/mosquitto/data",
+        "/mosquitto/log",
+        "/mosquitto-no-auth.conf",
+        "/usr/lib/mosquitto_dynamic_security.so",
+    ),
+    working_dir="/",
+)
+_LISTENER_FILES: Final = ("certfile", "keyfile", "cafile", "crlfile", "dhparamfile")
+_BRIDGE_FILES: Final = ("bridge_cafile", "bridge_certfile", "bridge_keyfile")
+
+CERTIFICATE_LOGINS: Final = ("use_identity_as_username", "use_subject_as_username")
+#: With one of these, a listener may refuse a connection for a reason that momlint does not evaluate.
+_OTHER_CONDITIONS: Final = ("clientid_prefixes", "accept_protocol_versions", "enable_proxy_protocol")
+_LIMITS: Final = frozenset(("retain_available", "max_qos", "maximum_qos", "max_keepalive"))
 
 
 @dataclass(slots=True)
@@ -300,3 +332,158 @@ def _reach_assumptions(listener: _Listener, at: At) -> Iterator[Prerequisite]:
 def _flag(settings: dict[str, MosquittoLine], key: str) -> bool | None:
     """Return None for an absent setting. A placeholder counts as true."""
     return settings[key].arguments[0] not in ("false", "0") if key in settings else None
+
+
+class NeededFiles:
+    """Builds the prerequisites of one container. `stock` is None for a custom image."""
+
+    def __init__(self, container: Container, stock: StockImage | None, version: Version) -> None:
+        self.container = container
+        self._stock = stock
+        #: Some images of 2.0 are built with a TLS library that makes them skip a missing CA file or PSK file.
+        self._is_strict = bool(version.numbers) and version.at_least(2, 1)
+        self._checks_acl = bool(version.numbers) and version.at_least(2)
+
+    def runs_stock_file(self, path: str) -> bool:
+        """Return whether the broker loads the image's own file at `path`. An empty path stands for no file."""
+        if self._stock is None or not is_predictable(self.container):
+            return False
+        return not path or has_path(self.container, path, self._stock) is True
+
+    def of_line(self, line: MosquittoLine, links: tuple[At, ...] = ()) -> Prerequisite:
+        """Return the need for the file or the folder that a line names."""
+        path = line.arguments[0] if line.key.endswith("plugin") else line.value
+        # The dynamic linker searches the system's folders for a library that is named without a folder.
+        stock = None if line.key.endswith("plugin") and ".so" in path and "/" not in path else self._stock
+        return file_prerequisite(self.container, path, stock, setting=line.key, at=line.at, links=links)
+
+    def of_listener(self, admission: Admission) -> Iterator[Prerequisite]:
+        """Yield the needs of a listener. The broker exits if one is not met."""
+        settings = admission.settings
+        yield from (self.of_line(settings[key]) for key in ("password_file", "acl_file") if key in settings)
+        for key in ("psk_file", *(_LISTENER_FILES if admission.has_certificate else ())):
+            if key in settings:
+                yield self._of_key_file(settings[key], is_needed=self._is_strict or key not in ("psk_file", "cafile"))
+
+    def of_bridge(self, lines: Mapping[str, MosquittoLine], links: tuple[At, ...]) -> Iterator[Prerequisite]:
+        """Yield the needs of a bridge. The broker runs without them, and reads them only if the bridge uses TLS."""
+        if "bridge_cafile" in lines or "bridge_capath" in lines or "bridge_tls_use_os_certs" in lines:
+            yield from (self._of_key_file(lines[key], links) for key in _BRIDGE_FILES if key in lines)
+
+    def of_acl(self, line: MosquittoLine, data: bytes | None) -> Prerequisite:
+        """Return the need for a valid ACL file, given one that momlint could not evaluate. `data` is its content."""
+        subject = f"`{line.value}` is a valid ACL file"
+        number = first_invalid_line(data) if data and self._checks_acl and is_predictable(self.container) else None
+        if number is None:
+            return Prerequisite(line.at, subject, None)
+        fault = phrase("invalid-acl-line", service=self.container.service.value, line=number, path=line.value)
+        return Prerequisite(line.at, subject, is_met=False, fault=fault, advice="correct the first word, in lower case")
+
+    def _of_key_file(self, line: MosquittoLine, links: tuple[At, ...] = (), *, is_needed: bool = True) -> Prerequisite:
+        """Return the need for a key or a certificate. It is never met, because momlint does not read such files."""
+        need = self.of_line(line, links)
+        if need.is_met is False and is_needed:
+            return need
+        return Prerequisite(line.at, f"`{line.value}` is a valid `{line.key}`", None, links=links)
+
+
+class Admission(NamedTuple):
+    """The `settings` that apply to one listener. `is_local_mode` is true if version 2 runs without a `listener`."""
+
+    settings: Mapping[str, MosquittoLine]
+    version: Version
+    is_local_mode: bool
+
+    @property
+    def has_certificate(self) -> bool:
+        """Return whether the listener loads its certificate. Version 1 does that only if it also has a CA."""
+        if "certfile" not in self.settings or "keyfile" not in self.settings:
+            return False
+        return "cafile" in self.settings or "capath" in self.settings or self.version.at_least(2)
+
+    @property
+    def uses_tls(self) -> bool:
+        """Return whether a client must start TLS."""
+        return self.has_certificate or "psk_hint" in self.settings
+
+    @property
+    def requires_certificate(self) -> bool | None:
+        """Return whether a client must show a certificate."""
+        if not self.has_certificate:
+            return False
+        flags = [flag_of(self.settings, key, default=False) for key in ("require_certificate", *CERTIFICATE_LOGINS)]
+        if True in flags:
+            return True
+        return None if None in flags else False
+
+    @property
+    def uses_common_name(self) -> bool:
+        """Return whether the user of each client is certainly the common name in its certificate."""
+        keys = ("require_certificate", "use_identity_as_username")
+        is_on = all(flag_of(self.settings, key, default=False) for key in keys)
+        return is_on and self.has_certificate and "psk_hint" not in self.settings
+
+    def users(self, read: Callable[[MosquittoLine], bytes | None]) -> UserList | None:
+        """Return the users of a listener without plugins. `read` returns a file if it is known to be final."""
+        settings = self.settings
+        by_certificate = any(flag_of(settings, key, default=False) is not False for key in CERTIFICATE_LOGINS)
+        if (self.uses_tls and by_certificate) or flag_of(settings, "per_listener_settings", default=False) is None:
+            return None
+        switch = settings.get("listener_allow_anonymous") or settings.get("allow_anonymous")
+        passwords = settings.get("password_file")
+        is_open = self._is_open(switch)
+        # Without a user name, such a listener has no client id for the connection.
+        needs_name = flag_of(settings, "use_username_as_clientid", default=False)
+        admits_anonymous = is_open
+        if needs_name:
+            admits_anonymous = False
+        elif needs_name is None and is_open:
+            admits_anonymous = None
+        decisive = passwords or switch or settings.get("listener")
+        at = decisive.at if decisive else None
+        if not settings.keys().isdisjoint(_OTHER_CONDITIONS):
+            return UserList(at, {}, False if admits_anonymous is False else None, has_unread_users=True)
+        if passwords is not None:
+            data = read(passwords)
+            users = None if data is None else read_users(data, has_pbkdf2=self.version.at_least(2))
+            return UserList(at, users or {}, admits_anonymous, has_unread_users=users is None)
+        if is_open or not self.version.at_least(2):
+            return UserList(at, {}, admits_anonymous, admits_any_user=True)
+        # Version 2 then refuses every user, and version 1 none.
+        is_unknown = is_open is None or not self.version.numbers
+        admits_nobody = is_open is False and "psk_file" not in settings
+        return UserList(at, {}, admits_anonymous, has_unread_users=is_unknown, admits_nobody=admits_nobody)
+
+    def features(self) -> Mapping[str, Feature]:
+        """Return what the listener accepts in a CONNECT packet."""
+        settings = self.settings
+        if _LIMITS.isdisjoint(settings):
+            return UNRESTRICTED
+        features = dict(UNRESTRICTED)
+        if retain := settings.get("retain_available"):
+            features[RETAINED_WILL] = Feature(flag_of(settings, retain.key, default=True), retain.at)
+        if level := settings.get("max_qos") or settings.get("maximum_qos"):
+            is_offered = True if level.arguments[0] in ("1", "2") else None
+            if level.arguments[0] == "0" and self.version.numbers and self.version.at_least(2):
+                is_offered = False
+            features[WILL_WITH_QOS] = Feature(is_offered, level.at)
+        # Earlier releases apply the limit only to MQTT 5 clients, which adopt it.
+        if (limit := settings.get("max_keepalive")) and limit.arguments[0] != "0" and self.version.at_least(2, 0, 12):
+            features[ANY_KEEPALIVE] = Feature(None, limit.at)
+            is_long_enough = leading_number(limit.value) >= 60
+            is_known = not unknown_names(limit.value) and (is_long_enough or bool(self.version.numbers))
+            features[DEFAULT_KEEPALIVE] = Feature(is_long_enough if is_known else None, limit.at)
+        return features
+
+    def _is_open(self, switch: MosquittoLine | None) -> bool | None:
+        """Return the value of ``allow_anonymous``, or its default in the broker's version."""
+        if self.is_local_mode and not self.version.at_least(2, 1):
+            return True
+        if switch is not None:
+            return flag_of(self.settings, switch.key, default=False)
+        if self.is_local_mode:
+            return True
+        has_users = "password_file" in self.settings or "psk_file" in self.settings
+        if self.version.numbers:
+            return not (has_users or self.version.at_least(2))
+        return False if has_users and "listener" in self.settings else None

@@ -15,7 +15,7 @@ from momlint.readers.products.executable_launch import Startup
 from momlint.readers.products.mqtt.bridges import BridgeSettings
 from momlint.readers.products.mqtt.mosquitto_listeners import Listeners
 from momlint.readers.products.mqtt.mosquitto_syntax import MosquittoLine, flag_of
-from momlint.readers.products.mqtt.storage import MessageStorage, Storage
+from momlint.readers.products.mqtt.server import MessageStorage, Storage
 
 _LAYOUT: Final = FolderLayout(("/mosquitto/config", "/mosquitto/log", "/etc/mosquitto"), has_subfolders=False)
 _STOCK_LAYOUT: Final = _LAYOUT._replace(image_volumes=("/mosquitto/data", "/mosquitto/log"), working_dir="/")

@@ -1,4 +1,10 @@
-"""Splits a ``mosquitto.conf`` into settings, and looks up their names."""
+"""Splits a ``mosquitto.conf`` into settings, and looks up their names.
+
+Finds the carriage returns that an editor shows as line ends, and Mosquitto does not.
+
+Mosquitto splits its files only at line feeds. With the line ends of classic Mac OS, a file is therefore one line, and
+one that starts with a comment has no settings at all.
+"""
 
 from __future__ import annotations
 
@@ -12,6 +18,7 @@ from momlint.model.network.locations import At, Token
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.support import support_of
 from momlint.readers.products.templates import FilledTemplate, has_hidden, reveal
+from momlint.source.decoding import Text
 from momlint.source.template_variables import MAY_BE_TEMPLATE
 
 #: The settings that affect routing, such as ``topic`` and ``remote_clientid``. They make a template block matter.
@@ -22,6 +29,10 @@ _ROUTING: Final = re.compile(
 _FLAG_VALUES: Final = {"true": True, "1": True, "false": False, "0": False}
 _WORD: Final = re.compile(r"[^ \t]+")
 _IGNORE_COMMENT: Final = re.compile(r"[ \t]#[ \t#]{0,4}momlint")
+
+CONVERT: Final = "convert the line ends to LF"
+#: A line that no line feed ends, and the next one that is not blank.
+_JOINED_LINES: Final = re.compile(r"(?<![^\r\n])([^\r\n]*)\r(?=[ \t\r]*([^\s]))")
 
 
 @dataclass(slots=True, eq=False)
@@ -131,3 +142,15 @@ def _rendered_lines(rendered: FilledTemplate) -> Iterator[MosquittoLine]:
 def _is_harmless(line: str) -> bool:
     key = line.split(maxsplit=1)[0]
     return is_known(key) and not _ROUTING.fullmatch(key)
+
+
+def first_joined_line(text: Text, number: int = 0) -> At | None:
+    """Return the first line that Mosquitto joins with the next, unless both are comments. `number` is the text's."""
+    if "\r" not in text.text:
+        return None
+    for match in _JOINED_LINES.finditer(text.text):
+        line = match[1].strip()
+        if line and not (line.startswith("#") and match[2] == "#"):
+            row = len(re.findall(r"\r\n?|\n", text.text[: match.start()]))
+            return At(row, 0, row, len(match[1]), number)
+    return None

@@ -21,8 +21,15 @@ from momlint.readers.products.mqtt.bridges import DIRECTIONS, BridgeDoubt, Bridg
 from momlint.readers.products.mqtt.connections import EVERYBODY, MQTT, SERVES_MQTT, UNRESTRICTED, logins_of
 from momlint.readers.products.mqtt.filters import is_filter, overlap
 from momlint.readers.products.mqtt.mosquitto_syntax import MosquittoLine, flag_of, lines_of
-from momlint.readers.products.mqtt.server import Echo, ListenerAccess, add_hosts, add_server, server_of
-from momlint.readers.products.mqtt.storage import MessageStorage, Storage
+from momlint.readers.products.mqtt.server import (
+    Echo,
+    ListenerAccess,
+    MessageStorage,
+    Storage,
+    add_hosts,
+    add_server,
+    server_of,
+)
 from momlint.readers.products.settings import NOT_MODELLED, open_config, peer_address
 from momlint.readers.products.support import support_of
 from momlint.readers.products.templates import report_gap

@@ -1,12 +1,18 @@
-"""The settings of an MQTT broker that matter only together with another broker's."""
+"""The settings of an MQTT broker that matter only together with another broker's.
+
+Describes where an MQTT broker keeps the messages of sessions and bridges. `stores` turns this into clusters.
+"""
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from enum import Enum, auto
+from typing import Literal, NamedTuple
 
 from momlint.model.facts.durability import KEPT, Durability
-from momlint.model.facts.queue_limits import QueueLimits
+from momlint.model.facts.queue_limits import ConfiguredLimit, QueueLimits
+from momlint.model.facts.stores import DataFolder, Store, StoreSetting
 from momlint.model.network.addresses import Address
 from momlint.model.network.broker import BrokerView, Settings
 from momlint.model.network.locations import At, Token
@@ -15,7 +21,6 @@ from momlint.readers.formats.containers import Container
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.certificates import CertificateName
 from momlint.readers.products.mqtt.acl import AclRule
-from momlint.readers.products.mqtt.storage import Storage
 from momlint.source.files import File
 
 
@@ -61,6 +66,36 @@ class BridgeFlag:
     at: At
     connections: frozenset[str | None]
     is_exact: bool
+
+
+class MessageStorage(NamedTuple):
+    """The medium and the folder of some messages. The fields are those of `momlint.model.facts.stores.Store`."""
+
+    medium: Literal["disk", "memory"] | None
+    setting: StoreSetting
+    save_interval: StoreSetting | None = None
+    folder: DataFolder | None = None
+    killed_unsaved: StoreSetting | None = None
+
+
+class Storage(NamedTuple):
+    """The stores of one broker. `sessions` covers its subscribers, and the bridges that pull from it."""
+
+    sessions: MessageStorage
+    #: The backlog of each outgoing bridge that `bridges` does not list.
+    backlog: MessageStorage
+    data: DataFolder | None = None
+    bridges: Mapping[str, MessageStorage] = {}
+    #: The advice for each client id that changes with the container, by the bridge and whether it is outgoing.
+    changing_ids: Mapping[tuple[str, bool], StoreSetting] = {}
+    #: Set if a cluster refuses its clients as soon as one node is down.
+    needs_all_nodes: StoreSetting | None = None
+    #: Whether a cluster keeps each session on several nodes.
+    replicates_sessions: bool = False
+    #: Those replicas, if the files state their number.
+    session_replicas: Store | None = None
+    #: The most messages that wait in one session of EMQX or VerneMQ, if the files state it.
+    session_capacity: ConfiguredLimit | None = None
 
 
 @dataclass(slots=True)

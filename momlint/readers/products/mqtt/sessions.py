@@ -2,10 +2,13 @@
 
 The sending broker must queue them. That is the bridge's own broker for outgoing topics, and the remote broker, in the
 bridge's session, for incoming ones.
+
+Reads how many messages Mosquitto queues for a bridge or a subscriber, and when it forgets a session.
 """
 
 from __future__ import annotations
 
+import math
 from collections.abc import Mapping, Sequence
 from itertools import product
 from typing import Final
@@ -13,14 +16,16 @@ from typing import Final
 from momlint.base.phrasing import phrase, reason_of
 from momlint.base.versions import Version
 from momlint.model.facts.durability import KEPT, UNSTATED, BacklogFailover, Durability, worst
+from momlint.model.facts.queue_limits import QUEUE_RULES, ConfiguredLimit, LimitSetting, QueueLimits
 from momlint.model.network.broker import BrokerView
 from momlint.model.network.durability import lost_by, unknown
 from momlint.model.network.locations import At, Token
 from momlint.model.network.model import Filter, Route
 from momlint.readers.products.builder import BrokerBuilder
+from momlint.readers.products.catalogues import leading_number
 from momlint.readers.products.mqtt.filters import overlap
-from momlint.readers.products.mqtt.queue_limits import client_expiry, session_expiry
 from momlint.readers.products.mqtt.server import server_of
+from momlint.source.template_variables import unknown_names
 
 #: The general settings of Mosquitto and VerneMQ that decide what a broker queues.
 QUEUEING: Final = ("persistent_client_expiration", "queue_qos0_messages", "max_offline_messages", "max_qos")
@@ -31,6 +36,13 @@ _FOREVER: Final = "4294967295"
 _MAX_PAIRS: Final = 5_000
 #: The durability of a topic line with QoS 1 or 2.
 WITH_QOS: Final = KEPT._replace(needs_qos=True)
+
+_RULES: Final = QUEUE_RULES["mosquitto"]
+_MAX_MESSAGES: Final = "max_queued_messages"
+_MAX_BYTES: Final = "max_queued_bytes"
+#: The seconds in each unit of ``persistent_client_expiration``. ``m`` is a month, and ``s`` needs Mosquitto 2.1.
+_UNITS: Final = {"s": 1, "h": 3600, "d": 86_400, "w": 7 * 86_400, "m": 30 * 86_400, "y": 365 * 86_400}
+_SESSION_EXPIRY: Final = LimitSetting("bridge_session_expiry_interval", 0, "4294967295")
 
 
 def qos_durability(broker: BrokerView, level: Token) -> Durability:
@@ -221,3 +233,39 @@ def _max_qos(broker: BrokerView) -> Durability:
     if level is None or level.text in ("1", "2"):
         return KEPT
     return unknown(broker, level.at, phrase("listener-limits-qos"), "set `max_qos` to 1 or 2")
+
+
+def queue_limits(broker: BrokerView, settings: Mapping[str, Token], version: Version, at: At) -> QueueLimits:
+    """Return the limits in a broker's general `settings`. A default is located `at` the broker."""
+    default = _RULES.default_messages(version.numbers)
+    max_messages = ConfiguredLimit(default, _MAX_MESSAGES, (broker.file_of(at), at.span), is_default=True)
+    if _MAX_MESSAGES in settings:
+        max_messages = _count(broker, _MAX_MESSAGES, settings[_MAX_MESSAGES])
+    max_bytes = _count(broker, _MAX_BYTES, settings[_MAX_BYTES]) if _MAX_BYTES in settings else None
+    if max_bytes is not None and max_bytes.amount == math.inf:
+        max_bytes = None
+    expiry = settings.get(_RULES.max_age.name)
+    sessions = None if expiry is None or expiry.text == "never" else client_expiry(broker, expiry)
+    return QueueLimits("mosquitto", max_messages, max_bytes=max_bytes, session_expiry=sessions)
+
+
+def client_expiry(broker: BrokerView, value: Token) -> ConfiguredLimit:
+    """Return the limit that a value of ``persistent_client_expiration`` sets."""
+    unit = None if unknown_names(value.text) else _UNITS.get(value.text[-1:])
+    seconds = None if unit is None else leading_number(value.text) * unit
+    return ConfiguredLimit(seconds, _RULES.max_age.name, (broker.file_of(value.at), value.at.span))
+
+
+def session_expiry(broker: BrokerView, value: Token) -> ConfiguredLimit:
+    """Return the limit that a bridge's ``bridge_session_expiry_interval`` sets."""
+    seconds = None if unknown_names(value.text) else leading_number(value.text)
+    location = broker.file_of(value.at), value.at.span
+    return ConfiguredLimit(seconds, _SESSION_EXPIRY.name, location, setting=_SESSION_EXPIRY)
+
+
+def _count(broker: BrokerView, name: str, value: Token) -> ConfiguredLimit:
+    """Read a limit for which 0, and any lower number, means none."""
+    amount: float | None = None
+    if not unknown_names(value.text):
+        amount = max(0, leading_number(value.text)) or math.inf
+    return ConfiguredLimit(amount, name, (broker.file_of(value.at), value.at.span))

@@ -9,8 +9,7 @@ from momlint.model.facts.stores import Cluster, ClusterMember, Location, Store, 
 from momlint.model.network.broker import Broker
 from momlint.model.network.clusters import link_id, location_of
 from momlint.model.network.network import Link, Network
-from momlint.readers.products.mqtt.server import server_of
-from momlint.readers.products.mqtt.storage import MessageStorage, Storage
+from momlint.readers.products.mqtt.server import MessageStorage, Storage, server_of
 
 
 def clusters(brokers: Sequence[Broker], network: Network) -> Iterator[Cluster]:

@@ -20,7 +20,7 @@ from momlint.model.network.protocols import NAME_SYNTAX, Protocol, translated
 from momlint.model.network.users import ANONYMOUS, UNKNOWN_CREDENTIALS, Credentials
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.container_files import is_stand_in
-from momlint.readers.products.kafka.mirrors.topic_lists import read_topic_list
+from momlint.readers.products.kafka.mirrors.flows import read_topic_list
 from momlint.readers.products.mqtt.filters import is_filter, overlap
 from momlint.readers.products.pipelines.model import DECLARE, Terminal, condition
 from momlint.readers.products.settings import widest_filter

@@ -6,8 +6,8 @@ import pytest
 
 from momlint.readers.formats.containers import ApiRequest
 from momlint.readers.products.builder import BrokerBuilder
-from momlint.readers.products.kafka.mirrors import connectors
-from momlint.readers.products.kafka.mirrors.connect_api import apply_requests
+from momlint.readers.products.kafka.mirrors import connect
+from momlint.readers.products.kafka.mirrors.connect import apply_requests
 from momlint.source.decoding import Text
 from momlint.source.json_values import parse_json
 from momlint.source.values import PackagingFile, Scalar
@@ -88,7 +88,7 @@ def test_malformed_file_does_not_hide_others():
 
 
 def test_connector_limit(monkeypatch):
-    monkeypatch.setattr(connectors, "MAX_CONNECTORS", 1)
+    monkeypatch.setattr(connect, "MAX_CONNECTORS", 1)
     assert codes(check_configs([config("a", target) for target in "bcd"])) == ["MOM816 note"]
 
 

@@ -12,7 +12,7 @@ import pytest
 from momlint.base.regex.syntax import Malformed, Unsupported, parse
 from momlint.checking import Options
 from momlint.readers.products.builder import BrokerBuilder
-from momlint.readers.products.kafka.mirrors.globs import covers, globs_of
+from momlint.readers.products.kafka.mirrors.flows import covers, globs_of
 from momlint.readers.products.properties_syntax import read_properties
 from momlint.source.decoding import Text
 from tests.readers.products.judging import copies, net_of_files

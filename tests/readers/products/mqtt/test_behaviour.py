@@ -5,7 +5,7 @@ import json
 
 import pytest
 
-from momlint.readers.products.mqtt import acl, copies
+from momlint.readers.products.mqtt import acl, links
 from tests.readers.products.memory_files import read_bytes
 from tests.support.paths import TESTS
 from tests.support.repositories import check, codes, mosquitto, verdict, write
@@ -100,7 +100,7 @@ def test_an_acl_can_cut_a_cycle(rules, expected, found):
 
 def test_the_limits_on_filters_are_reported(tmp_path, monkeypatch):
     monkeypatch.setattr(acl, "MAX_FILTERS", 1)
-    monkeypatch.setattr(copies, "MAX_FILTERS", 1)
+    monkeypatch.setattr(links, "MAX_FILTERS", 1)
     edge = BRIDGE + "topic +/u\nallow_duplicate_messages true"
     write({"edge.conf": edge, "hub.conf": "listener 1883\nacl_file acl", "acl": "topic t/a"}, tmp_path)
     assert codes(check(tmp_path)) == INCOMPLETE * 2
@@ -109,7 +109,7 @@ def test_the_limits_on_filters_are_reported(tmp_path, monkeypatch):
 @pytest.mark.parametrize(("second", "expected"), [("+/u", INCOMPLETE), ("u/+", [])])
 @pytest.mark.parametrize("limit", [1, 1_000])
 def test_an_overlap_with_an_unknown_version_is_reported_beyond_the_limit(second, expected, limit, found, monkeypatch):
-    monkeypatch.setattr(copies, "MAX_FILTERS", limit)
+    monkeypatch.setattr(links, "MAX_FILTERS", limit)
     assert found({"edge.conf": f"{BRIDGE}topic {second}", "hub.conf": mosquitto()}) == expected
 
 

@@ -28,7 +28,7 @@ from momlint.readers.products.kafka.model.acls import (
 from momlint.readers.products.kafka.model.servers import ANONYMOUS, KafkaServer
 
 if TYPE_CHECKING:
-    from momlint.readers.products.kafka.access.certificate_users import CertificateUsers
+    from momlint.readers.products.kafka.access.logins import CertificateUsers
 
 _EVERY_TOPIC: Final[Filters] = (("*", False),)
 _RESOURCES: Final = {"topic": "topic", "group": "group", "transactional id": "transactionalId"}
@@ -134,7 +134,7 @@ class ClusterAccounts:
 
     @cached_property
     def _certificates(self) -> CertificateUsers:
-        from momlint.readers.products.kafka.access.certificate_users import CertificateUsers
+        from momlint.readers.products.kafka.access.logins import CertificateUsers
 
         return CertificateUsers(self._servers)
 

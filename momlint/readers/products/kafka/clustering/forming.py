@@ -329,7 +329,7 @@ class _Cluster:
             plan.server.authoriser.kind in ("none", None) for plan in plans.values()
         ):
             return
-        from momlint.readers.products.kafka.access.member_logins import MemberLogins
+        from momlint.readers.products.kafka.access.logins import MemberLogins
 
         logins = MemberLogins(plans, self._peers)
         for member in self._controllers:

@@ -42,12 +42,12 @@ def clusters(brokers: Sequence[Broker], network: Network) -> list[Cluster]:
         if name not in mirrored:
             found.append(cluster)
         elif not is_undivided:
-            from momlint.readers.products.kafka.clustering.mirror_stores import with_mirrors
+            from momlint.readers.products.kafka.clustering.mirrored_topics import with_mirrors
 
             found.append(with_mirrors(cluster, replication, network))
     if not mirrored:
         return found
-    from momlint.readers.products.kafka.clustering.copied_retention import with_copied_retention
+    from momlint.readers.products.kafka.clustering.mirrored_topics import with_copied_retention
 
     return with_copied_retention(found, replications, network)
 

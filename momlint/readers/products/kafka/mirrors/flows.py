@@ -2,18 +2,35 @@
 
 The default replication policy prefixes a topic with its source's alias, and skips a topic whose name contains the
 target's alias. The identity policy keeps names and has no loop prevention.
+
+Reads MirrorMaker's comma-separated lists of Java regular expressions as topic filters.
+
+Reports values that Kafka refuses, mostly because they have a trailing comment or quotes.
+
+A properties file treats both as part of the value. The checked settings are those that ``MirrorSourceConfig`` gives a
+type, and the replicas of a worker's own topics. One bad value stops the flow.
+
+Compares the globs of MirrorMaker's filters, where ``*`` matches any text and ``?`` matches one character.
+
+Normalises bootstrap addresses, so that two connectors which use one Kafka cluster get a common identifier.
+
+A *site* is one Kubernetes cluster or host. An address is *local* if it works only inside its site, as ``kafka:9092``
+does, and *external* otherwise.
 """
 
 from __future__ import annotations
 
 import re
 from abc import ABC, abstractmethod
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Final, NamedTuple, TypeAlias
 
-from momlint.base.phrasing import phrase
-from momlint.base.regex import ALPHABET
+from momlint.base.phrasing import phrase, reason_of
+from momlint.base.regex import ALPHABET, expression_in
+from momlint.base.regex.automata import automaton_of
+from momlint.base.regex.globs import enclosing_glob, expanded
+from momlint.base.regex.syntax import Alternation, Malformed, Unsupported, parse
 from momlint.findings import Problem
 from momlint.model.facts.durability import Durability, worst
 from momlint.model.facts.link_traits import TLS
@@ -24,15 +41,12 @@ from momlint.model.network.durability import lost_by, unknown
 from momlint.model.network.hop_facts import SizeLimit
 from momlint.model.network.locations import At, Token
 from momlint.model.network.model import End, Filter, Node, Route
+from momlint.model.network.topics import glob_words, subsumes
 from momlint.readers.checks.certainty import doubt_about
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.java_placeholders import fill
-from momlint.readers.products.kafka.mirrors.globs import covers, without_covered
-from momlint.readers.products.kafka.mirrors.hosts import NAMESPACE, canonical
 from momlint.readers.products.kafka.mirrors.sessions import SERVER_PLACEHOLDER
-from momlint.readers.products.kafka.mirrors.topic_lists import read_topic_list
-from momlint.readers.products.kafka.mirrors.typed_values import AS_TYPED
 from momlint.readers.products.properties_syntax import Value as PropertyValue
 from momlint.readers.products.properties_syntax import property_values
 from momlint.readers.products.support import support_of
@@ -62,6 +76,53 @@ _KEPT_KEYS: Final = (
     "refresh.topics.interval.seconds",
     "dedicated.mode.enable.internal.rest",
 )
+
+_HELP = {
+    "nothing-to-repeat": "write `.*` to match any text",
+    "invalid-repetition": "write the counts as alternatives, such as `a{1}|a{2}`, because a comma separates list items",
+}
+
+_BOOLEAN, _NUMBER, _CLASS = r"(?i:true|false)", r"-?[0-9]+", r"[\w.$]+"
+_TYPES: Final = {
+    "enabled": _BOOLEAN,
+    "refresh.topics.enabled": _BOOLEAN,
+    "sync.topic.acls.enabled": _BOOLEAN,
+    "sync.topic.configs.enabled": _BOOLEAN,
+    "admin.timeout.ms": _NUMBER,
+    "consumer.poll.timeout.ms": _NUMBER,
+    "offset-syncs.topic.replication.factor": _NUMBER,
+    "offset.lag.max": _NUMBER,
+    "refresh.topics.interval.seconds": _NUMBER,
+    "replication.factor": _NUMBER,
+    "sync.topic.acls.interval.seconds": _NUMBER,
+    "sync.topic.configs.interval.seconds": _NUMBER,
+    "tasks.max": _NUMBER,
+    "replication.policy.class": _CLASS,
+    "topic.filter.class": _CLASS,
+}
+#: The words for a boolean in other formats.
+_OTHER_BOOLEANS: Final = ("yes", "no", "on", "off", "1", "0")
+_REMARK: Final = r"\s*(?:[#;!]|//).*"
+AS_TYPED: Final = "remove any quotes, and move a comment to its own line"
+
+#: The variable that holds the Kubernetes namespace of a worker.
+NAMESPACE: Final = "POD_NAMESPACE"
+#: Starts an identifier that holds an alias instead of an address.
+SITE: Final = "alias "
+#: Aliases that name a role, and so mean a different cluster at each site.
+_ROLE: Final = re.compile(r"(?i)source|src|target|dest|dst|local|remote|upstream|downstream|^$")
+#: Matches ``kafka.prod.svc.cluster.local:9092``. The groups are the Service, the namespace, the suffix from ``.svc``
+#: and the port with its colon. Only the Service is required.
+_SERVICE: Final = re.compile(r"([\w-]+)(?:\.([\w-]+)(\.svc(?:\.cluster\.local)?\.?)?)?(:\d+)?")
+#: The host in an address of the local machine, such as ``127.0.0.1:9092``.
+_LOOPBACK: Final = re.compile(r"^(?:127\.0\.0\.1|0\.0\.0\.0|\[::1\])(?=:|$)")
+_STRIMZI: Final = re.compile(r"-kafka-(?:brokers|(?:\w+-)?bootstrap)$")
+#: Strimzi names a broker's pod ``CLUSTER-POOL-ID``, below the cluster's headless Service.
+_STRIMZI_POD: Final = re.compile(r"^([\w-]{1,63})-[\w-]{1,63}-\d+\.(?=\1-kafka-brokers(?:[.:]|$))")
+#: The Service of one broker for an outer listener, if the pool has the default name.
+_STRIMZI_BROKER: Final = re.compile(r"-kafka-(?:[a-z0-9]{1,11}-)?\d+$")
+#: The number of a broker in the host that OpenShift generates for its Route.
+_STRIMZI_ROUTE: Final = re.compile(r"^([\w-]{1,63}-kafka-(?:[a-z0-9]{1,11}-)?)\d+(?=-[\w-]+\.apps\.)")
 
 
 class ListValue(NamedTuple):
@@ -471,3 +532,176 @@ def _distinct(globs: Sequence[tuple[str, At]]) -> list[tuple[str, At]]:
     """Return the first occurrence of each glob that no other glob covers."""
     first = dict(reversed(globs))
     return [(name, first[name]) for name in without_covered(name for name, _ in globs)]
+
+
+def read_topic_list(broker: BrokerBuilder, items: Iterable[Token], key: str) -> tuple[list[Token], list[Token]]:
+    """Return the exact filters of a list, and filters that enclose its unknown expressions."""
+    exact: list[Token] = []
+    enclosing: list[Token] = []
+    for text, at in _expressions([*items]):
+        if broker.is_unknown(text.replace("(?<", ""), at, phrase("setting", key=key), effect=Effect.FILTER):
+            enclosing.append(Token("*", at))
+            continue
+        try:
+            filters = globs_of(parse(text))
+            if (filters is None or not set("".join(filters)) <= {*ALPHABET, *"*?"}) and not _matches_a_name(text):
+                help_ = f"separate topics with commas; {AS_TYPED}"
+                message = phrase("matches-no-topic-name", pattern=text[:80])
+                broker.report("MOM805", at, message, help_, label="never used")
+                continue
+            exact += [Token(pattern, at) for pattern in filters or [f"/{text}/"]]
+        except Malformed as error:
+            message = phrase("invalid-java-regex", pattern=text[:80])
+            help_ = _HELP.get(reason_of(str(error)), "correct the expression")
+            broker.report("MOM813", at, message, help_, label=str(error))
+        except Unsupported as error:
+            message = phrase("unsupported-java-regex", pattern=text[:80], key=key)
+            help_ = f"{error}; use character classes, repetition, alternatives, groups and lookahead"
+            broker.incomplete(at, message, help_, effect=Effect.FILTER)
+            enclosing.append(Token(enclosing_glob(text), at))
+    return exact, enclosing
+
+
+def _matches_a_name(expression: str) -> bool:
+    """Return whether an expression matches a text of the characters that Kafka allows. May raise `Unsupported`."""
+    return any(state.accepts for state in automaton_of(expression))
+
+
+def _expressions(items: Sequence[Token]) -> Sequence[Token]:
+    """Return independent expressions. MirrorMaker joins the items with ``|``, so a group or flag can span several."""
+    for number, (text, at) in enumerate(items[:-1]):
+        if "(?i)" in text or any(text.count(opening) > text.count(closing) for opening, closing in ("()", "[]", "{}")):
+            return [*items[:number], Token("|".join(token.text for token in items[number:]), at.to(items[-1].at))]
+    return items
+
+
+def check_flow_values(broker: BrokerBuilder, value_of: Callable[[str], Token | None]) -> None:
+    """Report the typed settings of a flow. Other invalid text may be a placeholder that a script replaces."""
+    for key, valid in _TYPES.items():
+        value = value_of(key)
+        if value is None:
+            continue
+        text = value.text.strip()
+        if re.fullmatch(rf"{valid}{_REMARK}|([\"']){valid}\1(?:{_REMARK})?", text):
+            _report(broker, key, value, AS_TYPED)
+        elif valid == _BOOLEAN and text.lower() in _OTHER_BOOLEANS:
+            _report(broker, key, value, "write `true` or `false`")
+
+
+def check_storage_replicas(broker: BrokerBuilder, key: str, factor: Token) -> None:
+    """Report a topic of a worker that has no replicas. The value -1 stands for the brokers' default."""
+    if re.fullmatch(r"-?[0-9]{1,9}", factor.text) and int(factor.text) < 1 and int(factor.text) != -1:
+        message = phrase("worker-without-replicas", key=key)
+        broker.report("MOM813", factor.at, message, "set it to 1 or more", label="invalid value")
+
+
+def check_servers(broker: BrokerBuilder, servers: Token) -> None:
+    """Report a list of bootstrap servers that has a comment or quotes."""
+    if re.fullmatch(rf"[^#]*:[0-9]+{_REMARK}|([\"'])[^#]*:[0-9]+\1(?:{_REMARK})?", servers.text.strip()):
+        _report(broker, "bootstrap.servers", servers, AS_TYPED)
+
+
+def _report(broker: BrokerBuilder, key: str, value: Token, help_: str) -> None:
+    broker.report("MOM813", value.at, phrase("value-not-parsed", key=key), help_, label="invalid value")
+
+
+def globs_of(expression: Alternation) -> list[str] | None:
+    """Return the fewest globs that match the same names as a parsed expression, or None if there are none."""
+    globs = expanded(expression)
+    return None if globs is None else without_covered(globs)
+
+
+def glob_of(pattern: str) -> str:
+    """Return a glob that covers the topics of a filter's pattern, which may hold a regular expression."""
+    expression = expression_in(pattern)
+    return pattern if expression is None else enclosing_glob(expression)
+
+
+def without_covered(several: Iterable[str]) -> list[str]:
+    """Return the globs that no other glob covers, in order. Of two that cover each other, keep the first."""
+    kept = list(dict.fromkeys(several))
+    position = {glob: number for number, glob in enumerate(kept)}
+    # A glob covers only the globs that start with the text before its first wildcard.
+    by_prefix: dict[str, list[str]] = {}
+    for glob in kept:
+        if "*" in glob or "?" in glob:  # A name covers only itself.
+            by_prefix.setdefault(re.split(r"[*?]", glob)[0], []).append(glob)
+    lengths = set(map(len, by_prefix))
+
+    def is_covered(glob: str) -> bool:
+        rivals = (other for length in lengths for other in by_prefix.get(glob[:length], ()))
+        wider = (other for other in rivals if other != glob and covers(other, glob))
+        return any(position[other] < position[glob] or not covers(glob, other) for other in wider)
+
+    return [glob for glob in kept if not is_covered(glob)] if by_prefix else kept
+
+
+def covers(wide: str, narrow: str) -> bool:
+    """Return whether `wide` matches every name that `narrow` matches, as far as their signs show one by one.
+
+    Unlike `momlint.model.topology.covering.covers`, it builds no automaton, so it misses that ``?*`` covers ``*?`` and
+    that ``/a+/`` covers ``aa``. A reader compares every pair of a list, and may not import the topology.
+    """
+    if expression_in(wide) or expression_in(narrow):
+        return wide in ("*", narrow)
+    if "?" not in wide and "*" not in wide[:-1]:  # Nearly all filters and ACLs are names or prefixes.
+        return narrow.startswith(wide[:-1]) if wide.endswith("*") else wide == narrow
+    ending = wide.rpartition("*")[2].rpartition("?")[2]
+    return narrow.endswith(ending) and subsumes(glob_words(wide), glob_words(narrow))
+
+
+def acl_overlap(pattern: str, glob: str) -> str | None:
+    """Return `pattern`, a literal or prefixed ACL, if it matches some name that `glob` matches."""
+    if not pattern.endswith("*"):
+        return pattern if covers(glob, pattern) else None
+    head, star, _ = glob.partition("*")
+    fits = all(sign in ("?", other) for sign, other in zip(head, pattern[:-1], strict=False))
+    return pattern if fits and (star or len(head) >= len(pattern) - 1) else None
+
+
+def identifiers(alias: str, own: set[str], other: set[str]) -> set[str]:
+    """Return the identifiers of one end of a connector, given the bootstrap servers of both ends.
+
+    Each site usually reaches its own cluster by a local name and the others by external names. Only the alias shows
+    that two such addresses are one cluster, and different sites may use the same local name.
+    """
+    if _ROLE.search(alias) or not own or not other:
+        return own
+    qualified = {f"{server} {alias}" for server in own if is_local([server])}
+    if is_local(own) == is_local(other):
+        return own | qualified
+    return {SITE + alias, *qualified, *(server for server in own if not is_local([server]) or alias.lower() in server)}
+
+
+def is_local(hosts: Collection[str]) -> bool:
+    """Return whether the identifiers are addresses that work only inside one site."""
+    names = (re.split("[: ]", host)[0] for host in hosts if not host.startswith(SITE))
+    return all("." not in name or name.endswith(".svc") for name in names)
+
+
+def is_route_to(external: str, local: str) -> bool:
+    """Return whether an external address is named after the Strimzi Service in a `canonical` local one."""
+    service = re.split("[. ]", local)[0]
+    if not service.endswith("-kafka-bootstrap") or not is_local([local]) or is_local([external]):
+        return False
+    return re.match(rf"{re.escape(service.removesuffix('bootstrap'))}(?:\w+-)?bootstrap\b", external) is not None
+
+
+def canonical(server: str, namespace: str) -> str:
+    """Normalise the address of localhost or a Kubernetes Service. A Strimzi cluster's listeners all get one name."""
+    server = _STRIMZI_ROUTE.sub(r"\1bootstrap", _STRIMZI_POD.sub("", server))
+    match = _SERVICE.fullmatch(_LOOPBACK.sub("localhost", server))
+    if match is None:
+        name, _, domain = server.partition(":")[0].partition(".")
+        # Another cluster domain may belong to another Kubernetes cluster, so it stays in the name.
+        is_service = ".svc." in domain and _STRIMZI.search(name)
+        return f"{_STRIMZI.sub('-kafka-bootstrap', name)}.{domain}" if is_service else server
+    name, stated, suffix, port = match.groups("")
+    if suffix or (namespace and not stated):  # Outside Kubernetes, such names may belong to different clusters.
+        name = _STRIMZI_BROKER.sub("-kafka-bootstrap", name)
+    if _STRIMZI.search(name):
+        name, port = _STRIMZI.sub("-kafka-bootstrap", name), ""
+    elif stated and not suffix:
+        return server
+    namespace = stated or namespace
+    return f"{name}{port}" if namespace in ("", "default") else f"{name}.{namespace}.svc{port}"

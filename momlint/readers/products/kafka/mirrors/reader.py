@@ -1,4 +1,7 @@
-"""Reads MirrorMaker 2's ``mm2.properties``: the Kafka clusters and the enabled flows between them."""
+"""Reads MirrorMaker 2's ``mm2.properties``: the Kafka clusters and the enabled flows between them.
+
+Edits the flows of MirrorMaker 2.
+"""
 
 from __future__ import annotations
 
@@ -21,18 +24,18 @@ from momlint.readers.products.certificates import name_in
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.java_placeholders import fill
 from momlint.readers.products.kafka import is_connector
-from momlint.readers.products.kafka.mirrors.connect_api import connectors_in
-from momlint.readers.products.kafka.mirrors.connectors import add_connectors
+from momlint.readers.products.kafka.mirrors.connect import add_connectors, connectors_in, default_limit, stated_limit
 from momlint.readers.products.kafka.mirrors.flows import (
     CreatedTopics,
     FlowClients,
     FlowReader,
     IdleWorkers,
     MirrorFlows,
+    check_flow_values,
+    check_servers,
+    check_storage_replicas,
 )
 from momlint.readers.products.kafka.mirrors.sessions import ClientSettings, session_of, worker_uses
-from momlint.readers.products.kafka.mirrors.sizes import default_limit, stated_limit
-from momlint.readers.products.kafka.mirrors.typed_values import check_flow_values, check_servers, check_storage_replicas
 from momlint.readers.products.properties_syntax import JavaProperty, Value, read_properties
 from momlint.readers.products.refused_links import report_missing
 from momlint.readers.products.support import support_of
@@ -40,7 +43,9 @@ from momlint.readers.products.templates import RENDER, mask_template
 from momlint.readers.products.text import read_text
 from momlint.source.decoding import Text
 from momlint.source.files import File
+from momlint.source.patching import Patches
 from momlint.source.template_variables import PLACEHOLDER, unknown_names
+from momlint.source.writer import EditSite, Writer
 
 #: The key of a flow setting, such as ``east->west.topics``. The first group is the source alias. The other groups are
 #: not used, because both an alias and a setting may contain dots.
@@ -368,3 +373,62 @@ class _Reader(FlowReader):
         else:
             message = phrase("unknown-property", key=key.text[:80], meant=meant)
             self.broker.report("MOM814", key.at, message, "check the spelling; momlint ignores this setting")
+
+
+class MirrorMakerWriter(Writer):
+    """Edits ``mm2.properties``."""
+
+    def __init__(self, patches: Patches) -> None:
+        super().__init__(patches)
+        self.settings = list(read_properties(patches.text))
+
+    def remove_forwarding(self, site: EditSite) -> None:
+        """Remove a topic from a flow's list, or else disable the flow."""
+        for setting in self.settings:
+            items = list(setting.value.items())
+            spans = [item.at.span for item in items]
+            if setting.key.text.endswith(".topics") and site.span in spans and len(items) > 1:
+                index = spans.index(site.span)
+                ends = [self.patches.range(span) for span in spans]
+                if index == 0:  # Remove the separator after the first item, or before any other.
+                    start, end = ends[0][0], ends[1][0]
+                else:
+                    start, end = ends[index - 1][1], ends[index][1]
+                self.patches.put(start, end, "")
+                return
+        self.disconnect(site)
+
+    def disconnect(self, site: EditSite) -> None:
+        """Disable the flow at the given source location."""
+        flow = self.flow(site)
+        for setting in self.settings:
+            if setting.key.text == f"{flow}.enabled":
+                self.write(setting, "false")
+                return
+        raise self.unsupported(site)
+
+    def add_filter(self, site: EditSite, filter_: str) -> None:
+        """Append a filter to the flow's topics as a regular expression."""
+        flow = self.flow(site)
+        if not re.fullmatch(r"[\w.*-]+", filter_):
+            raise self.unsupported(site)
+        written = filter_.replace(".", r"\\.").replace("*", ".*")
+        for setting in self.settings:
+            if setting.key.text == f"{flow}.topics" and setting.value.text:
+                at = self.patches.index(setting.value.at.end_line, setting.value.at.end_column)
+                self.patches.put(at, at, f", {written}")
+                return
+        raise self.unsupported(site)
+
+    def flow(self, site: EditSite) -> str:
+        """Return the name of the flow at the given source location."""
+        for setting in self.settings:
+            rows = range(setting.key.at.line, setting.value.at.end_line + 1)
+            if site.row in rows and "->" in setting.key.text:
+                return setting.key.text.rpartition(".")[0]
+        raise self.unsupported(site)
+
+    def write(self, setting: JavaProperty, value: str) -> None:
+        """Replace the value of a setting."""
+        at = setting.value.at
+        self.patches.put(self.patches.index(at.line, at.column), self.patches.index(at.end_line, at.end_column), value)

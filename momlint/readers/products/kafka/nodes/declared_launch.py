@@ -1,23 +1,38 @@
-"""Builds the records of a whole Kafka cluster that an operator or a chart declares."""
+"""Builds the records of a whole Kafka cluster that an operator or a chart declares.
+
+Reports the topics and users that a Strimzi cluster does not create, and the users that cannot log in.
+
+These checks run when the cluster has its requests, because other projects may add topics and users.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from typing import Final
 
+from momlint.base.drives import nearness
+from momlint.base.phrasing import listed, phrase
+from momlint.findings import Problem, Related
 from momlint.model.facts.stores import Location
 from momlint.model.network.model import Listener, Node
+from momlint.readers.checks.certainty import graded
 from momlint.readers.formats.containers import ApiRequest
 from momlint.readers.products.builder import BrokerBuilder
-from momlint.readers.products.kafka.model.declared import DeclaredCluster, DeclaredListener
+from momlint.readers.products.kafka.model.declared import DeclaredCluster, DeclaredListener, EntityOperators
 from momlint.readers.products.kafka.model.servers import (
     DEFAULTS,
     KafkaServer,
     ServerProcess,
     stated,
 )
-from momlint.readers.products.kafka.nodes.entity_operators import entity_problems
 from momlint.readers.products.kafka.nodes.listeners import listener_for
-from momlint.source.values import Scalar
+from momlint.source.values import Scalar, Table, text_at
+
+_KINDS: Final = {"topicOperator": "KafkaTopic", "userOperator": "KafkaUser"}
+_USER_LOGINS: Final = ("tls", "scram-sha-512")
+#: A finding locates this many users.
+_MAX_RELATED: Final = 5
 
 
 def launch_declared(broker: BrokerBuilder, cluster: DeclaredCluster, requests: Sequence[ApiRequest]) -> BrokerBuilder:
@@ -69,3 +84,75 @@ def _listener(broker: BrokerBuilder, declared: DeclaredListener) -> Listener:
     login_at = broker.at(declared.authentication_at.sourced()) if declared.authentication_at else None
     listener = listener_for(declared.port, at, declared.uses_tls, declared.authentication)
     return listener._replace(protocol_at=login_at, mechanisms_at=login_at)
+
+
+def entity_problems(
+    cluster: DeclaredCluster, operators: EntityOperators, requests: Sequence[ApiRequest]
+) -> Iterator[Problem]:
+    """Yield one problem for each cause, at the ``Kafka`` resource."""
+    own_files = frozenset(operators.own_files)
+    own = [
+        request
+        for request in requests
+        if request.is_certain and (request.at.source.file in own_files or _is_nearest(cluster, operators, request))
+    ]
+    unserved = {operator: resources for operator in operators.missing if (resources := _of_kind(own, _KINDS[operator]))}
+    if unserved:
+        ignored = [request for group in unserved.values() for request in group]
+        field = "entityOperator" if len(unserved) > 1 else f"entityOperator.{next(iter(unserved))}"
+        message = phrase("entity-operator-missing", resources=_names(ignored), cluster=cluster.name.value, field=field)
+        entries = " and ".join(f"`{operator}: {{}}`" for operator in unserved)
+        advice = f"add {entries} to `spec.entityOperator`; the resources then override any manual changes"
+        yield _problem(operators.at, message, advice, ignored)
+    users = _of_kind(own, "KafkaUser")
+    with_acls = [user for user in users if isinstance(user.body, Table) and user.body.get("acls")]
+    if with_acls and operators.refuses_acls:
+        message = phrase("acls-without-authorisation", users=_names(with_acls), cluster=cluster.name.value)
+        advice = "remove the users' `authorization`, or enable simple authorisation once every client has its ACLs"
+        doubt = "" if cluster.version.at_least(3) else "Strimzi is older than 0.25"
+        yield _problem(cluster.name, message, advice, with_acls, doubt)
+    yield from _unusable_logins(cluster, users)
+
+
+def _unusable_logins(cluster: DeclaredCluster, users: Sequence[ApiRequest]) -> Iterator[Problem]:
+    """Yield a problem for each type of login that no listener has. It is certain if no client can log in at all."""
+    listeners = [listener for listener in cluster.listeners if listener.name != cluster.name]
+    offered = {listener.authentication for listener in listeners}
+    if not offered or not offered <= {"", "oauth", *_USER_LOGINS}:
+        return
+    logins = [text_at(user.body, "authentication").removesuffix("-external") for user in users]
+    doubt = "" if offered.isdisjoint(("", "oauth", *logins)) else "no client logs in as such a user"
+    listener = max(listeners, key=lambda candidate: bool(candidate.authentication))
+    for login in _USER_LOGINS:
+        unusable = [user for user, stated in zip(users, logins, strict=True) if stated == login]
+        if unusable and login not in offered:
+            message = phrase("login-fits-no-listener", cluster=cluster.name.value, login=login, users=_names(unusable))
+            advice = f"give a listener the `authentication` type `{login}`, or change the type of the users"
+            problem = _problem(listener.authentication_at or listener.name, message, advice, unusable, doubt)
+            yield replace(problem, related=tuple(map(_login_of, unusable[:_MAX_RELATED])))
+
+
+def _login_of(user: ApiRequest) -> Related:
+    assert isinstance(user.body, Table)
+    login = user.body.at["authentication"]
+    return Related(login.source.file, login.span, "the user's type of login")
+
+
+def _is_nearest(cluster: DeclaredCluster, operators: EntityOperators, request: ApiRequest) -> bool:
+    """Return whether a resource is nearer to this cluster than to any other of that name."""
+    file = request.at.source.file
+    return all(nearness(file, other) < nearness(file, cluster.name.source.file) for other in operators.namesake_files)
+
+
+def _of_kind(requests: Sequence[ApiRequest], kind: str) -> list[ApiRequest]:
+    return [request for request in requests if text_at(request.body, "declared_by") == kind]
+
+
+def _names(requests: Sequence[ApiRequest]) -> str:
+    return listed(sorted({request.path[1].value for request in requests}))
+
+
+def _problem(at: Scalar, message: str, advice: str, requests: Sequence[ApiRequest], doubt: str = "") -> Problem:
+    first = requests[0].at
+    related = Related(first.source.file, first.span, "declared here")
+    return graded(Problem("MOM808", at.span, message, advice, (related,), file=at.source.file), doubt)

@@ -3,17 +3,21 @@
 `launch` is the entry point. The settings come from one of three sources: a cluster that an operator or chart declares
 (`declared_launch`), a ``kafka-server-start`` command (`_add_command`), or the variables and files that an image's start
 script reads (`_add_image`). Setting `server.defaults` to None means that any unstated setting is unknown.
+
+Reports the topics and users that belong to no cluster, so that Strimzi ignores them (MOM808).
 """
 
 from __future__ import annotations
 
 import posixpath
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import pairwise
 from typing import Final
 
 from momlint.base.loading import load
+from momlint.base.phrasing import phrase
+from momlint.findings import Problem, Related, Severity
 from momlint.model.network.model import Node
 from momlint.readers.formats.commands import commands_of
 from momlint.readers.formats.compose.interpolation import interpolate
@@ -21,7 +25,13 @@ from momlint.readers.formats.containers import ApiRequest, Container
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.data_folders import changing_host_name
-from momlint.readers.products.kafka.model.declared import DeclaredCluster, DeclaredTopic, kept_requests, topic_request
+from momlint.readers.products.kafka.model.declared import (
+    STRAYS,
+    DeclaredCluster,
+    DeclaredTopic,
+    kept_requests,
+    topic_request,
+)
 from momlint.readers.products.kafka.model.servers import (
     ADVERTISED,
     LISTENERS,
@@ -34,13 +44,12 @@ from momlint.readers.products.kafka.nodes import images
 from momlint.readers.products.kafka.nodes.images import KafkaImage
 from momlint.readers.products.kafka.nodes.server_reader import add_file, complete
 from momlint.readers.products.kafka.nodes.starting import check_start
-from momlint.readers.products.kafka.nodes.strays import stray_problems
 from momlint.readers.products.text import optional_file
 from momlint.readers.products.workloads import is_companion_image
 from momlint.source.files import File
 from momlint.source.origin import Sourced
 from momlint.source.template_variables import unknown_names
-from momlint.source.values import Scalar, walk
+from momlint.source.values import Scalar, Table, walk
 
 _SERVER: Final = re.compile(r"(?:^|/)kafka-server-start(?:\.sh)?$|^kafka\.Kafka$")
 #: The images' own start scripts.
@@ -338,3 +347,32 @@ def _elsewhere(broker: BrokerBuilder, container: Container) -> BrokerBuilder:
     broker.nodes = [Node("", broker.at(container.service))]
     broker.settings = KafkaServer((container.service.file, container.service.span), requests=container.requests)
     return broker
+
+
+def stray_problems(requests: Iterable[ApiRequest]) -> Iterator[Problem]:
+    """Yield a warning for each request that describes such a resource."""
+    for request in requests:
+        if request.path[0].value != STRAYS or not isinstance(request.body, Table):
+            continue
+        name, kind = request.path[1], request.body.string("kind")
+        label, meant = request.body.scalar("label"), request.body.scalar("cluster")
+        related: tuple[Related, ...] = ()
+        if label is None or meant is None:
+            message = phrase("cluster-label-missing", kind=kind, name=name.value)
+            advice = "add the label with the name of the `Kafka` resource"
+        else:
+            message = phrase("cluster-misspelt", kind=kind, name=name.value, written=label.value, meant=meant.value)
+            advice = f"write `{meant.value}`"
+            related = (Related(meant.source.file, meant.span, "the cluster is declared here"),)
+        at, data = label or name, {"resource": f"{kind}/{name.value}"}
+        yield Problem(
+            code="MOM808",
+            span=at.span,
+            message=message,
+            help=advice,
+            related=related,
+            file=at.source.file,
+            label="ignored",
+            data=data,
+            severity=Severity.WARNING,
+        )

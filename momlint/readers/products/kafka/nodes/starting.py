@@ -30,8 +30,7 @@ from momlint.readers.products.kafka.model.servers import (
     stated,
 )
 from momlint.readers.products.kafka.nodes.images import BITNAMI, USE_KRAFT, KafkaImage, VariableRule
-from momlint.readers.products.kafka.nodes.listener_rules import listener_faults
-from momlint.readers.products.kafka.nodes.listeners import ListenerPlan
+from momlint.readers.products.kafka.nodes.listeners import ListenerPlan, listener_faults
 from momlint.readers.products.kafka.nodes.setting_checks import check_settings
 
 _SUBJECT: Final = "Kafka accepts its settings"

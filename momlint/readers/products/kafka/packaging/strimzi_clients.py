@@ -1,16 +1,29 @@
-"""Translates the ``bootstrapServers``, ``tls`` and ``authentication`` of a Strimzi client to Kafka's settings."""
+"""Translates the ``bootstrapServers``, ``tls`` and ``authentication`` of a Strimzi client to Kafka's settings.
+
+Reports a Strimzi client that uses the certificates of another cluster than the one that it dials (MOM808).
+
+By default, the operator generates two certificate authorities for each cluster. One signs the certificates of the
+brokers, and the other those of the users. No other cluster trusts them.
+
+Finds the ``Kafka`` and ``KafkaUser`` resources that a Strimzi client refers to.
+"""
 
 from __future__ import annotations
 
+import re
+from collections.abc import Iterator
 from typing import Final
 
+from momlint.base.phrasing import phrase
+from momlint.findings import Problem, Related
+from momlint.readers.checks.certainty import graded
+from momlint.readers.formats.kubernetes.admission.refusals import is_final
 from momlint.readers.formats.kubernetes.model.cluster import KubernetesCluster
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, unknown
-from momlint.readers.products.kafka.mirrors.connectors import WORKER
+from momlint.readers.products.kafka.mirrors.connect import WORKER
 from momlint.readers.products.kafka.mirrors.sessions import CERTIFICATE_SECRET, SERVERS
-from momlint.readers.products.kafka.packaging.kafka_users import DEFAULT_GROUPS
-from momlint.readers.products.kafka.packaging.strimzi_fields import stated
-from momlint.source.values import Scalar, Table, table_at, table_of, text_at
+from momlint.readers.products.kafka.packaging.strimzi_fields import cluster_name, stated, tables_at
+from momlint.source.values import Invalid, Scalar, Table, table_at, table_of, text_at, walk
 
 #: The SASL mechanism of each type of ``authentication``.
 _MECHANISMS: Final = {
@@ -27,6 +40,13 @@ _WORKER_NAMES: Final = (
     ("offsetStorageTopic", "offset.storage.topic", "-offsets"),
     ("statusStorageTopic", "status.storage.topic", "-status"),
 )
+
+_AUTHORITY: Final = "-cluster-ca-cert"
+
+#: Matches ``main-kafka-bootstrap.prod.svc:9093``. The groups are the cluster, the optional namespace and the port.
+_BOOTSTRAP: Final = re.compile(r"([\w-]+)-kafka-bootstrap(?:\.([\w-]+)(?:\.svc(?:\.cluster\.local)?)?)?:(\d+)")
+#: The default group of each kind of worker. The default topics start with it.
+DEFAULT_GROUPS: Final = {"KafkaMirrorMaker2": "mirrormaker2-cluster", "KafkaConnect": "connect-cluster"}
 
 
 def client_settings(cluster: KubernetesCluster, owner: KubernetesObject, client: Table) -> dict[str, Scalar]:
@@ -84,3 +104,90 @@ def _password(cluster: KubernetesCluster, owner: KubernetesObject, reference: Ta
     password = cluster.value("Secret", name, owner.namespace, key)
     is_plain = password is not None and password.value.isprintable() and {*"\"'\\"}.isdisjoint(password.value)
     return password.value if password is not None and is_plain else "${password}"
+
+
+def certificate_problems(cluster: KubernetesCluster, owner: KubernetesObject, client: Table) -> Iterator[Problem]:
+    """Yield the faults of one `client` of `owner`, such as the source of a mirror."""
+    servers = text_at(client, "bootstrapServers")
+    kafka = dialled_cluster(cluster, owner, servers)
+    if kafka is None or not is_final(owner):
+        return
+    listeners = tables_at(table_at(kafka.body, "spec", "kafka"), "listeners")
+    listener = next((each for each in listeners if text_at(each, "port") == servers.rpartition(":")[2]), Table())
+    if text_at(listener, "tls") != "true":
+        return
+    name = kafka.name.value
+    trusted = [entry.get("secretName") for entry in tables_at(table_at(client, "tls"), "trustedCertificates")]
+    if len(trusted) == 1 and isinstance(secret := trusted[0], Scalar) and secret.value.endswith(_AUTHORITY):
+        other = cluster.find("Kafka", secret.value.removesuffix(_AUTHORITY), owner.namespace)
+        if other is not None and _have_own_authorities(kafka, other, "clusterCa"):
+            message = phrase("authority-of-other-cluster", cluster=name, other=other.name.value)
+            advice = f"trust the authority that signs the brokers of `{name}`, by default in `{name}{_AUTHORITY}`"
+            yield _problem(secret, message, advice, other)
+    secret = table_at(client, "authentication", "certificateAndKey").get("secretName")
+    if isinstance(secret, Scalar) and text_at(listener, "authentication", "type") == "tls":
+        user = cluster.find("KafkaUser", secret.value, owner.namespace)
+        if user is None or not is_final(user) or text_at(user.body, "spec", "authentication", "type") != "tls":
+            return
+        other = cluster.find("Kafka", cluster_name(user), owner.namespace)
+        if other is not None and _have_own_authorities(kafka, other, "clientsCa") and not _has_secret_prefix(other):
+            message = phrase("certificate-of-other-cluster", cluster=name, other=other.name.value)
+            yield _problem(secret, message, f"use the Secret of a `KafkaUser` of `{name}`", user)
+
+
+def _have_own_authorities(kafka: KubernetesObject, other: KubernetesObject, field: str) -> bool:
+    """Return whether two clusters have different names, and the operator generates the authority `field` of each."""
+    return kafka.name.value != other.name.value and all(
+        is_final(each) and text_at(each.body, "spec", field, "generateCertificateAuthority") in ("", "true")
+        for each in (kafka, other)
+    )
+
+
+def _has_secret_prefix(kafka: KubernetesObject) -> bool:
+    return bool(text_at(kafka.body, "spec", "entityOperator", "userOperator", "secretPrefix"))
+
+
+def _problem(secret: Scalar, message: str, advice: str, source: KubernetesObject) -> Problem:
+    related = (Related(*source.name.location, "the operator writes the Secret for this resource"),)
+    return graded(
+        Problem(
+            "MOM808", secret.span, message, advice, related=related, file=secret.source.file, label="connection fails"
+        )
+    )
+
+
+def references(resource: KubernetesObject) -> Iterator[tuple[str, str]]:
+    """Yield the users that a resource logs in as, and then also the clusters that it connects to."""
+    values = [*walk(resource.body.get("spec"))]
+    users = [
+        value.value for path, value in values if "authentication" in path and path[-1] in ("secretName", "username")
+    ]
+    yield from (("KafkaUser", user) for user in users)
+    if users:
+        yield from (("Kafka", name) for name in _cluster_names(resource))
+
+
+def limited_clusters(resource: KubernetesObject) -> Iterator[tuple[str, str, str]]:
+    """Yield the clusters that a resource connects to, each with the setting of its size limit."""
+    return (("Kafka", name, "message.max.bytes") for name in _cluster_names(resource))
+
+
+def _cluster_names(resource: KubernetesObject) -> Iterator[str]:
+    for path, value in walk(resource.body.get("spec")):
+        if path[-1:] == ("bootstrapServers",) and (address := _BOOTSTRAP.fullmatch(value.value)):
+            yield address[1]
+
+
+def dialled_cluster(cluster: KubernetesCluster, owner: KubernetesObject, servers: str) -> KubernetesObject | None:
+    """Return the ``Kafka`` resource that a client of `owner` connects to, if the project has it."""
+    address = _BOOTSTRAP.fullmatch(servers)
+    return cluster.find("Kafka", address[1], address[2] or owner.namespace) if address else None
+
+
+def message_limit(cluster: KubernetesCluster, owner: KubernetesObject, servers: str) -> Scalar | None:
+    """Return the ``message.max.bytes`` of the ``Kafka`` resource that a client of `owner` connects to."""
+    kafka = dialled_cluster(cluster, owner, servers)
+    try:
+        return None if kafka is None else kafka.spec.table("kafka").table("config").scalar("message.max.bytes")
+    except Invalid:
+        return None  # Kubernetes refuses a malformed cluster, so its settings come from somewhere else.

@@ -14,7 +14,7 @@ from momlint.readers.formats.terraform.bodies import Body
 from momlint.readers.formats.terraform.modules import Module
 from momlint.readers.formats.terraform.resources import ResourceInstance, attributes_of
 from momlint.readers.products.kafka.model.declared import ACLS, DeclaredTopic, topic_request, unread_configs
-from momlint.readers.products.kafka.packaging.managed_clusters import is_managed
+from momlint.readers.products.kafka.packaging.managed_services import is_managed
 from momlint.readers.products.kafka.packaging.topic_api import UNNAMED, setup_for, unknown_topic
 from momlint.source.values import Scalar
 

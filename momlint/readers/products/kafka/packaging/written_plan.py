@@ -26,8 +26,7 @@ from momlint.readers.formats.scripts.shell.syntax import Status
 from momlint.readers.formats.setups import Setup
 from momlint.readers.products.kafka.model.declared import DeclaredTopic, topic_request
 from momlint.readers.products.kafka.packaging import JOB_TOOL
-from momlint.readers.products.kafka.packaging.acl_options import acl_requests
-from momlint.readers.products.kafka.packaging.topic_tools import client_setup
+from momlint.readers.products.kafka.packaging.topic_tools import acl_requests, client_setup
 from momlint.source.slicing import Slicer
 from momlint.source.values import Scalar
 

@@ -2,37 +2,46 @@
 
 `link` runs after all brokers are read. A broker echoes if it sends a bridge's own messages back over that bridge. A
 route that `may_block` has filters that are not certain to pass a message.
+
+Splits a bridge into parallel routes if it sends a duplicate for each matching filter.
+
+A route forwards each message once. Some brokers send ``a/b`` twice over a bridge with the filters ``a/#`` and ``+/b``.
+The filters are therefore divided into layers that have no overlaps inside them, and each layer becomes a route.
+
+Applies Mosquitto's ``use_username_as_clientid`` to the bridges that connect to such a listener.
+
+Finds the topics that an MQTT client of another product, such as a pipeline, consumes or publishes.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
+from itertools import combinations
 
 from momlint.base.hosts import is_loopback
 from momlint.base.phrasing import phrase
 from momlint.model.network.addresses import Address
-from momlint.model.network.broker import Broker
-from momlint.model.network.filter_layers import MAX_FILTERS
+from momlint.model.network.broker import Broker, BrokerView
+from momlint.model.network.filter_layers import MAX_FILTERS, is_doubtful_overlap, layers_of
+from momlint.model.network.filter_layers import may_overlap as filters_may_overlap
 from momlint.model.network.locations import At
-from momlint.model.network.model import End, Filter, Route
-from momlint.model.network.peers import Linked, Peers
+from momlint.model.network.model import ClientId, Destination, End, Filter, NodeId, Route
+from momlint.model.network.peers import Attachment, AttachmentRequest, Linked, Peers, Unattached
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.linker import Linker
-from momlint.readers.products.mqtt.attachments import attachment
-from momlint.readers.products.mqtt.bridge_acls import BridgeTarget, with_acls
-from momlint.readers.products.mqtt.bridge_flag import apply_flags
+from momlint.readers.products.mqtt.bridge_acls import BridgeTarget, user_logins, with_acls, without_system_topics
+from momlint.readers.products.mqtt.clusters import report_clusters
 from momlint.readers.products.mqtt.connections import has_websockets, with_websocket_wording
-from momlint.readers.products.mqtt.copies import split_copies
-from momlint.readers.products.mqtt.emqx_clusters import report_clusters
-from momlint.readers.products.mqtt.filters import overlap, published
-from momlint.readers.products.mqtt.rights import user_logins, without_system_topics
-from momlint.readers.products.mqtt.samples import mark_uncertain, may_overlap, separate_samples
+from momlint.readers.products.mqtt.emqx_loop_prevention import apply_flags
+from momlint.readers.products.mqtt.filters import SHARED, intersection, is_filter, narrowed, overlap, published
+from momlint.readers.products.mqtt.samples import has_sample, mark_uncertain, may_overlap, separate_samples
 from momlint.readers.products.mqtt.server import Echo, MqttServer, server_of
-from momlint.readers.products.mqtt.sessions import with_sessions, with_standby
-from momlint.readers.products.mqtt.user_client_ids import replace_client_ids
+from momlint.readers.products.mqtt.sessions import session_durability, with_sessions, with_standby
 from momlint.readers.products.settings import NOT_MODELLED
 from momlint.readers.products.support import support_of
 from momlint.source.gaps import Effect
+from momlint.source.template_variables import unknown_names
 
 
 def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
@@ -245,3 +254,153 @@ def _report_access_control(target: BridgeTarget, *, is_evaluated: bool) -> None:
 def _report_once(broker: BrokerBuilder, at: At, message: str, help_: str, effect: Effect = Effect.ROUTE) -> None:
     if not any(problem.span == at.span and problem.message == message for problem in broker.problems):
         broker.incomplete(at, message, help_, effect=effect)
+
+
+def split_copies(broker: BrokerBuilder, route: Route, remote: BrokerBuilder | None) -> list[Route]:
+    """Split a route into one for each copy that a message can have. Report in `broker` if the copies are unknown."""
+    duplicates = len(route.filters) > 1 and _duplicates(broker, route, remote)
+    if duplicates is False or not filters_may_overlap(entry.pattern for entry in route.filters):
+        return [route]
+    if len(route.filters) > MAX_FILTERS:
+        if duplicates or remote is not None:
+            message = phrase("overlap-not-tested", limit=MAX_FILTERS)
+            broker.incomplete(route.at, message, "replace some filters with wildcards")
+        return [route]
+    is_mosquitto = broker.kind == "mosquitto"
+    # Mosquitto subscribes once to equal filters.
+    first = {entry.pattern: entry for entry in reversed(route.filters)}
+    layers = _layers([entry for entry in route.filters if not is_mosquitto or first[entry.pattern] is entry])
+    if len(layers) == 1:
+        return [route]
+    if duplicates is None:
+        if remote is None:  # Duplicates at an external broker are not reported in any version.
+            return [route]
+        _report_version(broker, route.filters)
+        return [route._replace(assumes=(*route.assumes, "one-copy-per-link"))]
+    if is_mosquitto:
+        if any(map(has_sample, route.filters)):
+            broker.settings = replace(server_of(broker), has_split_samples=True)
+        layers = [[part for entry in layer for part in _remapped(entry, route.filters)] for layer in layers]
+    route = route._replace(unmodelled="sends a copy for each of its overlapping filters")
+    names = (f"{route.bridge} #{number + 1}" if number else route.bridge for number in range(len(layers)))
+    direction = "out" if route.outward else "in"
+    return [
+        route._replace(id=f"{name}.{direction}", bridge=name, at=layer[0].at, filters=tuple(layer))
+        for name, layer in zip(names, layers, strict=True)
+    ]
+
+
+def _duplicates(broker: BrokerBuilder, route: Route, remote: BrokerBuilder | None) -> bool | None:
+    """Return whether the sender of a route sends a copy for each matching filter, or None if that is unknown."""
+    if broker.kind not in ("mosquitto", "rsmb"):
+        is_one_source = broker.kind == "emqx" and len({entry.pattern for entry in route.filters}) == 1
+        return route.outward or is_one_source or broker.kind == "vernemq"
+    sender = broker if route.outward else remote
+    if sender is None:
+        return False  # The MQTT specification allows one copy or several.
+    return (sender.kind == "mosquitto" and route.connection in server_of(broker).mqtt5) or server_of(sender).duplicates
+
+
+def _layers(filters: Sequence[Filter]) -> list[list[Filter]]:
+    """Group the filters so that those in a group do not overlap. The filters of one EMQX rule count as one."""
+    rules: dict[object, list[Filter]] = {}
+    for entry in filters:
+        rules.setdefault(entry.at, []).append(entry)
+    return layers_of(rules.values(), lambda entry: entry.pattern)
+
+
+def _remapped(subscription: Filter, filters: Sequence[Filter]) -> list[Filter]:
+    """Return the parts of a subscription. Mosquitto renames every copy by the first matching line with a prefix."""
+    parts = []
+    for entry in filters:
+        common = intersection(subscription.pattern, entry.pattern)
+        # A line without a prefix renames nothing, so it counts only if it is the subscription itself.
+        if common is not None and (entry.strip or entry.add or entry is subscription):
+            parts.append(narrowed(entry, common)._replace(at=subscription.at))
+            if common == subscription.pattern:
+                break
+    return parts
+
+
+def _report_version(broker: BrokerBuilder, filters: Sequence[Filter]) -> None:
+    second = next((later for earlier, later in combinations(filters, 2) if _needs_note(earlier, later)), None)
+    if second is None:
+        return
+    message = phrase("overlapping-topic-lines")
+    file = broker.file_of(second.at)
+    if not any(
+        (problem.file, problem.span, problem.message) == (file, second.at.span, message) for problem in broker.problems
+    ):
+        help_ = "remove the overlap, set `allow_duplicate_messages false`, or set `version` in a topology file"
+        broker.incomplete(second.at, message, help_, effect=Effect.FILTER | Effect.COUNT)
+
+
+def _needs_note(earlier: Filter, later: Filter) -> bool:
+    renames_alike = (earlier.strip, earlier.add) == (later.strip, later.add)
+    return is_doubtful_overlap(earlier.pattern, later.pattern, renames_alike=renames_alike)
+
+
+def replace_client_ids(broker: BrokerBuilder, linker: Linker) -> None:
+    """Replace the client id of each Mosquitto bridge whose remote broker uses the user name instead."""
+    for address, user in server_of(broker).bridge_users:
+        remote = linker.broker_at(broker, address)
+        if remote is None or not remote.ports_known or not server_of(remote).renaming_ports:
+            continue
+        uses_own_name = server_of(remote).renaming_ports.get(linker.peers.port_at(broker, address))
+        if uses_own_name is None:
+            continue
+        broker.client_ids[:] = [client for client in broker.client_ids if client.address != address]
+        if user and uses_own_name:
+            effect, advice = phrase("user-name-as-client-id"), "give each bridge its own `remote_username`"
+            broker.client_ids.append(
+                ClientId(
+                    name=user,
+                    explicit=True,
+                    address=address,
+                    at=address.at,
+                    effect=effect,
+                    advice=advice,
+                    is_user_name=True,
+                )
+            )
+
+
+def attachment(request: AttachmentRequest, broker: BrokerView, name: str) -> Attachment | Unattached:
+    """Answer a request to the broker that is called `name`."""
+    server, port, topic = server_of(broker), request.port, request.name
+    if request.address and has_websockets(broker, port) and not request.address.text.startswith(("ws:", "wss:")):
+        return Unattached(phrase("websocket-port", port=port, name=name))
+    # Only a consumer may use wildcards.
+    if not is_filter(topic) or (not request.consumes and ("+" in topic or "#" in topic)):
+        detail = " filter" if request.consumes else ""
+        return Unattached(phrase("invalid-mqtt-topic", topic=topic[:80], detail=detail))
+    mount = server.mounts.get(port) if port in broker.ports else next(iter(server.mounts.values()), None)
+    if mount is not None:
+        if port not in broker.ports or unknown_names(mount.text):
+            return Unattached(phrase("listener-mount-point-unknown", name=name))
+        if topic.startswith("$") or not is_filter(mount.text + topic):
+            return Unattached(phrase("topic-after-mount-point", topic=topic[:80], name=name))
+        topic = mount.text + topic
+    destination = Destination(NodeId(broker.id), topic, "topic", request.at)
+    caveats = []
+    shared = SHARED.match(topic) if request.consumes else None
+    if shared and (shared[1] or broker.kind == "emqx"):  # Only EMQX has `$queue/`.
+        destination, topic = destination._replace(kind="queue"), topic[shared.end() :]
+        caveats.append(phrase("shared-subscription-competes", group=shared[1] or "$queue"))
+    elif broker.kind == "emqx" and topic.startswith(("$delayed/", "$exclusive/")):
+        return Unattached(phrase("topic-prefix-not-modelled", prefix=topic.partition("/")[0], name=name))
+    is_remote = request.address is not None and not is_loopback(request.address.host)
+    # Access control may block any client. The stock ACL of EMQX blocks only some subscriptions of remote clients.
+    if server.access_at(port).at or (request.consumes and is_remote and server.stock_acl_denies(topic)):
+        caveats.append(phrase("client-may-be-blocked", name=name))
+    prefix = mount.text if mount else ""
+    filters = (Filter(topic, "", "", request.at),)
+    return Attachment(
+        destination,
+        syntax="mqtt",
+        filters=filters,
+        topic=topic,
+        caveats=tuple(caveats),
+        prefix=prefix,
+        durability=session_durability(broker),
+    )

@@ -1,21 +1,30 @@
-"""Translates the connectors of MSK Connect and the replication flows of Aiven to Kafka Connect API calls."""
+"""Translates the connectors of MSK Connect and the replication flows of Aiven to Kafka Connect API calls.
+
+Gives each managed Kafka cluster in a Terraform module a symbolic address.
+
+The real address exists only after ``terraform apply``. The symbolic one lets mirrors and topics refer to the cluster.
+"""
 
 from __future__ import annotations
 
+import os
 import re
 from collections.abc import Iterator, Sequence
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
+from momlint.base.drives import relative_path
 from momlint.base.labels import reserve
 from momlint.base.phrasing import phrase
+from momlint.readers.formats.config_services import symbolic_host
 from momlint.readers.formats.containers import ApiRequest, Container
 from momlint.readers.formats.filesystem import ContainerFiles
 from momlint.readers.formats.model import Service
 from momlint.readers.formats.resource_sets import ResourceSet
 from momlint.readers.formats.resources import Attribute, Attributes, Resource, references_in
 from momlint.readers.formats.strings import LocatedString
-from momlint.readers.products.kafka.mirrors.checkpoints import is_checkpoint_connector
-from momlint.readers.products.kafka.packaging.managed_clusters import aiven_server, is_managed
+from momlint.readers.formats.terraform.resources import ResourceInstance
+from momlint.readers.formats.terraform.values import Unknown
+from momlint.readers.products.kafka.mirrors.connect import is_checkpoint_connector
 from momlint.source.values import Scalar, Table, folder_of, table_of
 
 #: The connector setting for each argument of an Aiven flow.
@@ -29,6 +38,17 @@ _FLOW_SETTINGS: Final = {
 }
 #: The domain of a host name that a cloud service assigns, as in ``b-1.main.kafka.eu-west-1.amazonaws.com``.
 _ASSIGNED_HOST: Final = re.compile(r"\.(?:kafka[\w.-]*\.amazonaws\.com|confluent\.cloud|aivencloud\.com)\b")
+
+#: The attributes that hold the bootstrap servers of each type of cluster.
+_SERVERS: Final = {
+    "aws_msk_cluster": r"bootstrap_brokers(?:_\w+)?",
+    "aws_msk_serverless_cluster": "bootstrap_brokers_sasl_iam",
+    "confluent_kafka_cluster": "bootstrap_endpoint",
+    "aiven_kafka": "service_uri",
+}
+#: All listeners of a cluster get this port, so that they count as one server.
+_PORT: Final = 9092
+_SUFFIX: Final = "managed-kafka"
 
 
 class _Mirror(NamedTuple):
@@ -163,3 +183,34 @@ def _scalar(attributes: Attributes, name: str) -> Scalar | None:
     entry = re.compile(rf'(?m)(?:^|[{{,])[ \t]*"?{re.escape(name)}"? *[=:] *("[^"\n]*"|[^\s,}}]+)')
     match = entry.search(at.source.text.text, at.start, at.end)
     return Scalar(",".join(texts), at.source, *(match.span(1) if match else (at.start, at.end)))
+
+
+def computed(instance: ResourceInstance, attribute: str) -> Any:
+    """Return an address of a cluster that the module creates. A value from ``--var`` wins."""
+    if instance.block.type != "resource" or instance.type not in _SERVERS:
+        return None
+    is_part = instance.type == "aiven_kafka" and attribute in ("service_host", "service_port")
+    if not is_part and not re.fullmatch(_SERVERS[instance.type], attribute):
+        return None
+    run = instance.scope.run
+    if not isinstance(run.reference(f"{instance.address}.{attribute}"), Unknown):
+        return None
+    server = _server(run.folder, instance.type, instance.name)
+    if instance.type == "aiven_kafka" and (name := instance.resource.attributes.known("service_name")):
+        server = aiven_server(run.folder, instance.resource.attributes.known("project"), name)
+    return {"service_host": server.partition(":")[0], "service_port": _PORT}.get(attribute, server)
+
+
+def aiven_server(folder: str, project: str, service: str) -> str:
+    """Return the address of an Aiven service in the root module in `folder`. Other resources refer to it by name."""
+    return _server(folder, "aiven", project, service)
+
+
+def is_managed(address: str) -> bool:
+    """Return whether an address holds the symbolic host of a managed cluster."""
+    return symbolic_host(_SUFFIX) in address
+
+
+def _server(folder: str, *names: str) -> str:
+    """Return a symbolic address. It names the folder, because each root module creates its own clusters."""
+    return f"{symbolic_host('-'.join([relative_path(folder or os.curdir), *names, _SUFFIX]))}:{_PORT}"

@@ -2,26 +2,29 @@
 
 `mosquitto_values` checks each line alone. This module adds the faults that involve several lines: a wrong order, a
 repeated setting, and two listeners on one port. A `MosquittoRefusal` names the releases that refuse the line.
+
+States the settings of a container's Mosquitto that momlint does not validate. Each may keep it from starting.
+
+Checks one line of a ``mosquitto.conf`` as the parsers of Mosquitto 1.6, 2.0 and 2.1 do.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from functools import lru_cache
-from typing import Final
+from typing import Final, NamedTuple
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Severity
 from momlint.model.network.addresses import read_port
 from momlint.model.network.hop_facts import Prerequisite
 from momlint.model.network.locations import At
-from momlint.readers.products.catalogues import catalogue_of
-from momlint.readers.products.catalogues.checking import nearest_name
+from momlint.readers.products.catalogues import ValueType, catalogue_of, leading_number
+from momlint.readers.products.catalogues.checking import FaultKind, expectation, fault_of, nearest_name
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.executable_launch import Startup
-from momlint.readers.products.mqtt.mosquitto_syntax import MosquittoLine, section_of
-from momlint.readers.products.mqtt.mosquitto_values import RELEASES, SINCE_2_1, MosquittoRefusal, check_line
+from momlint.readers.products.mqtt.mosquitto_syntax import MosquittoLine, is_known, section_of
 from momlint.readers.products.settings import MAX_UNKNOWN, refuse, report_unknown_setting
 from momlint.readers.products.support import support_of
 from momlint.source.template_variables import unknown_names
@@ -50,6 +53,34 @@ _OPENS_DEFAULT: Final = re.compile(
     r"(?:require_certificate|use_(?:identity|subject)_as_username|use_username_as_clientid) true|max_qos [01]"
 )
 _CERTIFICATES: Final = ("bridge_cafile", "bridge_capath", "bridge_certfile", "bridge_keyfile")
+
+#: Another module checks these settings or states their prerequisites, or they accept any text.
+_SAFE: Final = re.compile(
+    r"connection|address(?:es)?|topic|include_dir|(?:acl|password)_file|bind_address|mount_point|restart_timeout|"
+    r"(?:local_|remote_)?(?:clientid|username|password)|notification_topic|bridge_(?:ca|cert|key)file|"
+    r"auto_id_prefix|clientid_prefixes|log_timestamp_format|persistence_location|persistent_client_expiration|"
+    r"retry_interval"
+)
+#: A file in a folder that the official image has, and to which the broker may write.
+_WRITABLE: Final = r"/(?:mosquitto/(?:data|log)|tmp)/[\w.-]+"
+#: The settings for which only some values are known to work.
+_SAFE_VALUES: Final = {
+    "log_dest": re.compile(rf"(?:stdout|stderr|syslog|topic|none)(?: .*)?|file (?:{_WRITABLE}|/dev/std(?:out|err))"),
+    "persistence_file": re.compile(r".*\.db"),
+    "pid_file": re.compile(_WRITABLE),
+    "protocol": re.compile(r"(?:mqtt|websockets)(?: .*)?"),
+    "socket_domain": re.compile(r"ipv4"),
+    "user": re.compile(r"mosquitto|root"),
+}
+
+RELEASES: Final = ("1.6", "2.0", "2.1")
+BEFORE_2_1: Final = ("1.6", "2.0")
+SINCE_2_1: Final = ("2.1",)
+
+_OPTIONAL_BEFORE_2_1: Final = ("log_type", "max_connections", "persistent_client_expiration", "protocol")
+_READ_BY_BRIDGE: Final = ("connection", "address", "addresses", "topic")
+#: The bridge reader checks these values, or Mosquitto ignores them.
+_UNCHECKED: Final = (*_READ_BY_BRIDGE, "retry_interval")
 
 
 class RefusalChecker:
@@ -277,3 +308,125 @@ def _opened_by(key: str) -> tuple[str, ...]:
 def _suggestion(key: str) -> str:
     similar = nearest_name(key, catalogue_of("mosquitto").names())
     return f"did you mean `{similar.replace('**', '*')}`?" if similar else ""
+
+
+def setting_assumptions(lines: Iterable[MosquittoLine]) -> Iterator[Prerequisite]:
+    """Yield an assumption for each setting that is neither validated nor harmless."""
+    for line in lines:
+        if not _is_safe(line):
+            # An unknown name may contain a password.
+            name = f"`{line.key}`" if is_known(line.key) and "_opt_" not in line.key else "this setting"
+            yield Prerequisite(line.at, f"the broker accepts {name}", None)
+
+
+def _is_safe(line: MosquittoLine) -> bool:
+    if line.key in _SAFE_VALUES:
+        return _SAFE_VALUES[line.key].fullmatch(line.value) is not None
+    if has_checked_value(line.key):
+        return not unknown_names(line.value)
+    return _SAFE.fullmatch(line.key) is not None
+
+
+class MosquittoRefusal(NamedTuple):
+    """A reason why the given `releases` do not start."""
+
+    at: At
+    what: str
+    help: str
+    releases: tuple[str, ...] = RELEASES
+
+
+@lru_cache(maxsize=512)
+def _current_type(key: str) -> ValueType | None:
+    definition = catalogue_of("mosquitto").find(key, RELEASES[-1])
+    return definition.types[0] if definition and definition.types else None
+
+
+def choices_of(key: str) -> tuple[str, ...]:
+    """Return the words that the current release accepts for a setting, or () if its value is not one of a few words."""
+    value_type = _current_type(key)
+    return value_type.choices if value_type else ()
+
+
+def has_checked_value(key: str) -> bool:
+    """Return whether `check_line` knows all valid values of a setting."""
+    return _current_type(key) is not None
+
+
+def check_line(line: MosquittoLine) -> tuple[MosquittoRefusal, ...]:
+    """Return the reasons to refuse a known setting, regardless of the other lines."""
+    return () if line.key in _READ_BY_BRIDGE and "\t" not in line.raw else _kept_refusals(line)
+
+
+@lru_cache(maxsize=1024)
+def _kept_refusals(line: MosquittoLine) -> tuple[MosquittoRefusal, ...]:
+    return tuple(_refusals(line))
+
+
+def _refusals(line: MosquittoLine) -> Iterator[MosquittoRefusal]:
+    """Yield the faults of one line: a tab, a feature that some releases lack, or a missing or invalid value."""
+    key = line.key
+    name, *words = (word for word in line.raw.split(" ") if word)
+    tab_free_words = [name]
+    if choices_of(key):
+        tab_free_words += words[:1]
+    elif key == "topic" and len(words) > 1:
+        tab_free_words += words[:2]
+    if "\t" in "".join(tab_free_words):
+        yield MosquittoRefusal(line.at, phrase("tab-in-line"), "replace the tab with a space")
+        return
+    word = words[0] if words else ""
+    lacking, refusing = _disagreeing_releases(key, word)
+    help_ = "remove the line, or use a release that supports it"
+    if lacking:
+        yield MosquittoRefusal(line.at, phrase("not-in-every-release", feature=key), help_, lacking)
+    if refusing and word in choices_of(key):
+        yield MosquittoRefusal(line.at, phrase("not-in-every-release", feature=f"{key} {word}"), help_, refusing)
+    # The releases that still know a removed setting ignore its value.
+    if key in _UNCHECKED or RELEASES[-1] in lacking or unknown_names(line.raw):
+        return
+    if not line.words or (key, words) == ("log_dest", ["file"]):
+        releases = SINCE_2_1 if key in _OPTIONAL_BEFORE_2_1 else RELEASES
+        yield MosquittoRefusal(line.at, phrase("no-value", name=key[:80]), "add a value, or remove the line", releases)
+    elif key == "listener" and leading_number(word) == 0 and (len(words) == 1 or words[1].startswith("#")):
+        yield _invalid(line, "write a number from 1 to 65535")  # Port 0 needs the path of a Unix socket.
+    elif refusing and (value_type := _current_type(key)) and word not in value_type.choices:
+        is_never_valid = len(lacking + refusing) == len(RELEASES) and (
+            value_type.choices or not value_type.is_in_range(word)
+        )
+        yield _invalid(line, f"write {expectation([value_type])}", RELEASES if is_never_valid else refusing)
+    else:
+        yield from _check_text(line, words)
+
+
+def _disagreeing_releases(key: str, word: str) -> tuple[tuple[str, ...], tuple[str, ...]]:
+    """Return the releases that lack a setting, and those that have it but refuse the first word of its value."""
+    faults = {release: fault_of(catalogue_of("mosquitto"), key, word, [release]) for release in RELEASES}
+    refusing = tuple(release for release, fault in faults.items() if fault and fault.kind is FaultKind.INVALID)
+    return tuple(release for release, fault in faults.items() if fault and release not in refusing), refusing
+
+
+def _invalid(line: MosquittoLine, help_: str, releases: tuple[str, ...] = RELEASES) -> MosquittoRefusal:
+    word = line.words[0]
+    return MosquittoRefusal(
+        word.at, phrase("invalid-setting-value", value=word.text[:80], key=line.key), help_, releases
+    )
+
+
+def _check_text(line: MosquittoLine, words: list[str]) -> Iterator[MosquittoRefusal]:
+    """Yield a refusal for a limit that the catalogue cannot state. `words` are the arguments."""
+    key, value = line.key, words[0]
+    if key == "bridge_protocol_version" and line.raw.lstrip() != f"{key} {value}":
+        yield MosquittoRefusal(line.at, phrase("trailing-text", key=key), f"write exactly `{key} {value}`")
+    elif key == "tls_engine_kpass_sha1" and not re.fullmatch("[0-9a-fA-F]{40}", value):
+        yield MosquittoRefusal(line.at, phrase("invalid-value", key=key), "write 40 hexadecimal digits", BEFORE_2_1)
+    elif key == "mount_point" and re.search("[+#]", line.value):
+        yield MosquittoRefusal(
+            line.at, phrase("wildcard-in-mount-point"), "remove `+`, `#` and any comment from the line"
+        )
+    elif key == "restart_timeout" and words[1:] and leading_number(words[1]) < max(1, leading_number(value)):
+        help_ = "write the shorter delay first, and move any comment to its own line"
+        yield MosquittoRefusal(line.at, phrase("restart-timeouts-reversed"), help_)
+    elif key == "persistent_client_expiration" and (value[-1] not in "hdwmy" or leading_number(value) <= 0):
+        releases = BEFORE_2_1 if value[-1] == "s" and leading_number(value) > 0 else RELEASES
+        yield _invalid(line, "write a positive number and one of the units h, d, w, m and y", releases)
