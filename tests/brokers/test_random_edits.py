@@ -31,8 +31,12 @@ def test_the_unedited_deployments_work_and_are_proved(product: ModuleType) -> No
     deployments = product.working()
     for deployment, observation in zip(deployments, product.observe(deployments, 10 * PATIENCE), strict=True):
         report = check(deployment)
-        description = describe(deployment, observation, report)
-        assert classify(report, observation) is Result.AGREED_ARRIVED, description
+        confirmed = observation
+        if classify(report, observation) is not Result.AGREED_ARRIVED:
+            # As for the edits, a disagreement counts if a second observation, without other brokers, repeats it.
+            (confirmed,) = product.observe([deployment], 10 * PATIENCE)
+        description = describe(deployment, confirmed, report)
+        assert classify(report, confirmed) is Result.AGREED_ARRIVED, description
         # An MQTT 5 bridge of Mosquitto 2.0 works, but keeps no session during an outage.
         loses_session = any(finding.code == "MOM831" for finding in report.findings)
         assert report.verdict.status is (Status.NOT_PROVED if loses_session else Status.PROVED), description
