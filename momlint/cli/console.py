@@ -1,4 +1,7 @@
-"""Write to standard output and standard error, detect terminals and show progress."""
+"""Write to standard output and standard error, detect terminals and show progress.
+
+Estimate the remaining time of a step from its progress messages.
+"""
 
 from __future__ import annotations
 
@@ -9,6 +12,7 @@ import stat
 import sys
 import threading
 import time
+from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from pathlib import PurePath
 from typing import TYPE_CHECKING, Self, TextIO, TypeAlias
@@ -17,10 +21,10 @@ from momlint.base.access import MAX_MEGABYTES, MEGABYTE, read_stream, reason
 from momlint.base.errors import UsageError
 from momlint.base.escaping import printable
 from momlint.base.progress import LISTENERS, ProgressCount, ProgressStep
-from momlint.cli.estimates import Estimate
 
 if TYPE_CHECKING:
     from momlint.cli.output_files import FileKind
+
 
 #: An option that names a file to write, and its value. None means that the option was not given.
 Output: TypeAlias = tuple[str, str | None]
@@ -33,6 +37,13 @@ LOG_INTERVAL = 30.0
 _REFRESH = 0.25
 # ASCII replacements for momlint's own symbols, for terminals that cannot encode them.
 _SIGNS = (("\u2192", "->"), ("\u2013", "-"), ("\u201c", '"'), ("\u201d", '"'))
+
+#: A count must come before any colon, because a file name can follow the colon.
+_COUNT = re.compile(r"([^:\d]*)(\d[\d,]{0,12}) of (\d[\d,]{0,12})\b")
+#: The minimum number of measurements, and the minimum seconds between two of them.
+_SAMPLES, _INTERVAL = 5, 0.25
+#: The largest accepted ratio between the recent pace and the overall pace.
+_STEADY = 1.5
 
 
 def write(text: str, output: str | None = None, *, force: bool = False, kind: FileKind | None = None) -> None:
@@ -211,6 +222,48 @@ class _StatusLine:
         with self.lock:
             self.show("")
             yield
+
+
+class Estimate:
+    """Measures the pace of messages such as ``file 3 of 40``, which means that the third file has started.
+
+    Items can differ greatly in cost. There is an estimate only while the pace is steady.
+    """
+
+    def __init__(self) -> None:
+        self._step: tuple[str, int] | None = None
+        # Each measurement is a time in seconds and the number of the item that started then.
+        self._first = self._last = (0.0, 0)
+        self._recent: deque[tuple[float, int]] = deque(maxlen=_SAMPLES)
+
+    def record(self, message: str, now: float) -> None:
+        """Record a progress message. A different activity, another total or a lower count starts a new step."""
+        count = _COUNT.match(message)
+        if count is None:
+            self._step = None
+            return
+        item, total = (int(count[group].replace(",", "")) for group in (2, 3))
+        if (count[1], total) != self._step or item < self._last[1]:
+            self._step, self._first = (count[1], total), (now, item)
+            self._recent.clear()
+        elif item == self._last[1]:
+            return
+        self._last = now, item
+        if not self._recent or now - self._recent[-1][0] >= _INTERVAL:
+            self._recent.append(self._last)
+
+    def text(self, now: float) -> str:
+        """Return a suffix such as ``, about 40 s left in this step``, or an empty string if the time is unknown."""
+        if self._step is None or len(self._recent) < _SAMPLES:
+            return ""
+        started, item = self._last
+        overall, recent = ((started - then) / (item - earlier) for then, earlier in (self._first, self._recent[0]))
+        seconds = overall * (self._step[1] - item + 1) - (now - started)
+        is_stalled = now - started > max(1.0, 2 * overall)
+        if is_stalled or seconds < 2 or not 1 / _STEADY <= recent / overall <= _STEADY:
+            return ""
+        amount = f"{seconds / 60:.0f} min" if seconds >= 90 else f"{seconds:.0f} s"
+        return f", about {amount} left in this step"
 
 
 _LINE = _StatusLine()

@@ -138,7 +138,7 @@ class Deployment(NamedTuple):
     #: Pairs the outer addresses of shared clusters with their identifiers.
     aliases: tuple[tuple[str, str], ...] = ()
     #: The addresses that lead to the servers of shared clusters. See
-    #: `momlint.readers.inputs.addresses.cluster_servers`.
+    #: `momlint.readers.inputs.addresses.clusters`.
     cluster_peers: tuple[tuple[PeerKey, Resolution], ...] = ()
     #: The main files of the projects, and the standalone files, that have nothing but such servers.
     server_files: frozenset[str] = frozenset()
@@ -154,7 +154,7 @@ class Deployment(NamedTuple):
     workload_names: frozenset[str] = frozenset()
     #: Whether it lies in test data. Its faults are then notes, and it does not decide the verdict.
     is_test_data: bool = False
-    #: Whether its files lie beside a project that does not run them. See `momlint.readers.inputs.groups.leftovers`.
+    #: Whether its files lie beside a project that does not run them. See `momlint.readers.inputs.groups.unused_configs`.
     is_leftover: bool = False
 
     @property

@@ -13,7 +13,7 @@ STEP_MODULES: Final = (
     "momlint.readers.formats.exchange",
     "momlint.readers.formats.model",
     "momlint.readers.inputs.reading.outlines",
-    "momlint.readers.inputs.reading.sealing",
+    "momlint.readers.inputs.reading.outlines",
     "momlint.readers.products.aws.arns",
     "momlint.readers.products.aws.identity",
     "momlint.readers.products.aws.joining.summaries",
@@ -27,7 +27,7 @@ EVALUATION_MODULES: Final = (
     "momlint.readers.formats.model",
     "momlint.readers.formats.scripts.shell.strings",
     "momlint.readers.formats.setups",
-    "momlint.readers.formats.storage",
+    "momlint.readers.formats.filesystem",
 )
 _FORMATS, _PRODUCTS = "momlint.readers.formats.", "momlint.readers.products."
 

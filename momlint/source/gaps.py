@@ -73,7 +73,7 @@ class Gap(Problem):
 
     effect: Effect = Effect.ROUTE
     #: If it is set, the gap has its effect only where a connection depends on it. See
-    #: `momlint.readers.inputs.groups.idle_gaps`.
+    #: `momlint.readers.inputs.groups.address_gaps`.
     extent: Extent | None = None
     #: Identifies what is missing, such as the source of a module, if many gaps can share it.
     cause: str = ""

@@ -7,13 +7,12 @@ file: mosquitto.conf
 reported_by:
   - deployments/changes/regressions/lost_connections.py
   - readers/checks/address_problems.py
-  - readers/checks/client_problems.py
-  - readers/checks/hops/permitting.py
+  - readers/checks/applications.py
+  - readers/checks/hops/access.py
   - readers/checks/hops/remote.py
   - readers/checks/hops/sessions.py
   - readers/checks/hops/starting.py
-  - readers/checks/misspelt_names.py
-  - readers/inputs/paths/stopped_brokers.py
+  - readers/inputs/paths/kubernetes.py
   - readers/products/aws/losses/assessment.py
   - readers/products/aws/losses/refusals.py
   - readers/products/kafka/access/logins.py

@@ -5,8 +5,7 @@ severity: warning
 since: "0.1.0"
 file: broker.definitions.json
 reported_by:
-  - readers/checks/hops/bottlenecks.py
-  - readers/checks/hops/sizes.py
+  - readers/checks/hops/message_sizes.py
   - readers/products/activemq/connectors.py
   - readers/products/artemis/dropped_messages.py
   - readers/products/artemis/links.py

@@ -5,8 +5,8 @@ severity: warning
 since: "0.3.0"
 file: mosquitto.conf
 reported_by:
-  - readers/checks/client_problems.py
-  - readers/checks/hops/permitting.py
+  - readers/checks/applications.py
+  - readers/checks/hops/access.py
   - readers/products/rabbitmq/packaging/idle_users.py
 traits:
   may_repeat_broken_connection: true

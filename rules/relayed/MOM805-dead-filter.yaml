@@ -4,7 +4,7 @@ title: A filter is never used
 severity: warning
 since: "0.1.0"
 reported_by:
-  - readers/inputs/reading/unloaded.py
+  - readers/inputs/reading/brokers.py
   - readers/products/activemq/connectors.py
   - readers/products/activemq/links.py
   - readers/products/artemis/amqp.py

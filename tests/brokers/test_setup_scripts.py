@@ -12,8 +12,8 @@ import pytest
 from momlint.base.access import Access
 from momlint.readers.formats.containers import Container
 from momlint.readers.formats.filesystem import ContainerFiles
-from momlint.readers.formats.request_bodies import plain_value
 from momlint.readers.formats.scripts.projects import read
+from momlint.readers.formats.setups import plain_value
 from momlint.readers.inputs.packagings import known_products
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.rabbitmq.model import rabbit

@@ -13,8 +13,8 @@ from typing import Any
 import pytest
 import typer
 
-from momlint.cli import completing
 from momlint.cli.app import app
+from momlint.cli.commands import options
 from tests.support.paths import CHECKOUT
 from tests.support.timing import HANG_SECONDS
 
@@ -49,12 +49,12 @@ def test_options_commands_and_codes() -> None:
 
 
 def test_codes_and_names_of_rules() -> None:
-    assert [code for code, _ in completing.codes("MOM80")] == [code for code in CODES if code.startswith("MOM80")]
-    assert completing.codes("MOM3,MOM303") == [("MOM3,MOM303", "black-hole")]
-    assert completing.codes("x") == []
-    assert [code for code, _ in completing.rules("")] == CODES
-    assert completing.rules("forward") == [("forwarding-loop", "MOM302")]
-    assert completing.rules("MOM302") == [("MOM302", "forwarding-loop")]
+    assert [code for code, _ in options.complete_codes("MOM80")] == [code for code in CODES if code.startswith("MOM80")]
+    assert options.complete_codes("MOM3,MOM303") == [("MOM3,MOM303", "black-hole")]
+    assert options.complete_codes("x") == []
+    assert [code for code, _ in options.complete_rules("")] == CODES
+    assert options.complete_rules("forward") == [("forwarding-loop", "MOM302")]
+    assert options.complete_rules("MOM302") == [("MOM302", "forwarding-loop")]
 
 
 @pytest.mark.slow

@@ -15,7 +15,7 @@ import pytest
 import momlint
 from momlint.base.progress import announce_step
 from momlint.cli import console, main
-from momlint.cli.estimates import Estimate
+from momlint.cli.console import Estimate
 from tests.cli.topologies import BLACK_HOLE
 from tests.support.paths import CHECKOUT
 from tests.support.timing import HANG_SECONDS

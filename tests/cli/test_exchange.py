@@ -15,7 +15,7 @@ from hypothesis import strategies as st
 from momlint.base.access import Access
 from momlint.base.errors import UsageError
 from momlint.checking.reading import open_file
-from momlint.cli.converting.exchange import graphml, read_topology, topology_text
+from momlint.cli.converting.graphml import graphml, read_topology, topology_text
 from momlint.model.topology import Topology, load_source
 from momlint.source import read_source
 from tests.support.budget import SCALE

@@ -3,7 +3,7 @@
 import pytest
 
 from momlint.base.errors import UsageError
-from momlint.cli.converting.exchange import read_topology
+from momlint.cli.converting.graphml import read_topology
 
 pytestmark = pytest.mark.every_case
 

@@ -372,7 +372,7 @@ def test_a_full_disk_leaves_the_topology_as_it_was(run: Run, triangle: Path, mon
         raise OSError(28, "No space left on device")
 
     before = sorted(path.name for path in triangle.parent.iterdir())
-    monkeypatch.setattr("momlint.cli.recovery.plan.os.replace", refuse)
+    monkeypatch.setattr("momlint.cli.plan.os.replace", refuse)
     ran = run("plan", "triangle.yaml", "--in-place")
     assert (ran.code, ran.out) == (2, "")
     assert "No space left on device" in ran.err

@@ -34,8 +34,8 @@ def _in_temporary_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Non
     [
         ("fix", "momlint.tools.fixing.fixer.Fixer.fix_units"),
         ("check --fix", "momlint.tools.fixing.fixer.Fixer.fix_units"),
-        ("plan --in-place ring.yaml", "momlint.cli.recovery.plan._section"),
-        ("plan --in-place ring.yaml --output routes.csv", "momlint.cli.recovery.plan._make_plan"),
+        ("plan --in-place ring.yaml", "momlint.cli.plan._section"),
+        ("plan --in-place ring.yaml --output routes.csv", "momlint.cli.plan._make_plan"),
         ("init --force ring.yaml", "momlint.cli.drafting.requirements.from_brokers"),
         ("baseline write --output known.txt", "momlint.cli.checking.baseline.all_findings"),
     ],

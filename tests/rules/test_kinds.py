@@ -13,7 +13,7 @@ import yaml
 import momlint
 from momlint.base.faults import declared_fault
 from momlint.base.phrasing import entries, phrase, templates
-from momlint.cli import completing
+from momlint.cli.commands import options
 from momlint.findings.catalogue import RULES_WITH_KINDS, Rule, built_in_names, load_kinds, load_rules, rule_name
 from momlint.tools.lsp.hovering import on_finding
 from tests.rules.reasons import OF_STARTING, reasons_in, reported_reasons
@@ -193,6 +193,6 @@ def test_reports_and_the_editor_show_the_kind(run: Run) -> None:
 def test_a_kind_is_explained_completed_and_suggested(run: Run) -> None:
     assert run("explain", PORT).out.startswith(f"MOM808 wrong-port\n{KINDS[PORT].title}\nerror, a kind of unknown-peer")
     assert "- wrong-port: " in run("explain", "unknown-peer").out
-    assert completing.codes("MOM3,wrong-p") == [("MOM3,wrong-port", "MOM808")]
+    assert options.complete_codes("MOM3,wrong-p") == [("MOM3,wrong-port", "MOM808")]
     for command in (["explain"], ["check", "--ignore"]):
         assert "did you mean `wrong-port`?" in run(*command, "wrong-prot").err

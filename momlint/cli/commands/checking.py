@@ -8,6 +8,8 @@ import typer
 
 from momlint.cli.commands.help_pages import help_layout
 from momlint.cli.commands.options import (
+    PLACEHOLDERS,
+    READING,
     ConfigFile,
     Coverage,
     Engine,
@@ -30,9 +32,9 @@ from momlint.cli.commands.options import (
     Values,
     Var,
     VarFile,
+    takes,
+    word_completion,
 )
-from momlint.cli.commands.sharing import PLACEHOLDERS, READING, takes
-from momlint.cli.completing import words
 from momlint.run.settings import FORMATS
 
 if TYPE_CHECKING:
@@ -127,14 +129,14 @@ def check(
     root: Root = None,
     max_file_mb: MaxFileMb = None,
     format: Annotated[
-        str | None, typer.Option("--format", "-f", **words(FORMATS), help="The output format. Default: text.")
+        str | None, typer.Option("--format", "-f", **word_completion(FORMATS), help="The output format. Default: text.")
     ] = None,
     output: Output = None,
     force: Force = False,
     fail_on: Annotated[
         str | None,
         typer.Option(
-            **words("error|warning|note|never"),
+            **word_completion("error|warning|note|never"),
             help="The lowest severity that exits with 1. Default: error. With never, exit 3 also becomes 0.",
         ),
     ] = None,
@@ -167,7 +169,9 @@ def check(
     ] = None,
     runner: Annotated[
         str | None,
-        typer.Option(**words("auto|process|spark"), help="Where to run the check. auto chooses by input size."),
+        typer.Option(
+            **word_completion("auto|process|spark"), help="Where to run the check. auto chooses by input size."
+        ),
     ] = None,
     shard_seconds: ShardSeconds = None,
     shard_memory: Annotated[
@@ -201,7 +205,8 @@ def check(
     notes: Annotated[
         str | None,
         typer.Option(
-            **words("full|brief"), help="Show the five most important notes (brief, the default), or all in full."
+            **word_completion("full|brief"),
+            help="Show the five most important notes (brief, the default), or all in full.",
         ),
     ] = None,
     base: Annotated[

@@ -8,6 +8,8 @@ import typer
 
 from momlint.cli.commands.help_pages import help_layout
 from momlint.cli.commands.options import (
+    PLACEHOLDERS,
+    READING,
     FilePaths,
     Force,
     Output,
@@ -16,9 +18,9 @@ from momlint.cli.commands.options import (
     SparkConf,
     TopologyName,
     TopologyPath,
+    takes,
+    word_completion,
 )
-from momlint.cli.commands.sharing import PLACEHOLDERS, READING, takes
-from momlint.cli.completing import words
 from momlint.cli.drafting.starters import STARTERS
 from momlint.run.options import ReadingOptions
 
@@ -36,7 +38,7 @@ def init(
         ),
     ] = None,
     product: Annotated[
-        str | None, typer.Option(**words([*STARTERS]), help="Write a typical design for this product.")
+        str | None, typer.Option(**word_completion([*STARTERS]), help="Write a typical design for this product.")
     ] = None,
     force: Annotated[bool, typer.Option("--force", help="Overwrite an existing file.")] = False,
     kind: Annotated[
@@ -145,7 +147,9 @@ def import_(
 @takes(*READING)
 def render(
     reading: ReadingOptions,
-    to: Annotated[str, typer.Option(**words("compose|smv|smt2|graphml|cub|yaml"), help="The output language.")],
+    to: Annotated[
+        str, typer.Option(**word_completion("compose|smv|smt2|graphml|cub|yaml"), help="The output language.")
+    ],
     path: TopologyPath = ".",
     allow_loss: Annotated[
         bool, typer.Option("--allow-loss", help="For compose, accept a change that can discard stored messages.")
@@ -153,7 +157,7 @@ def render(
     model: Annotated[
         str | None,
         typer.Option(
-            **words("walk|takeover|addresses"),
+            **word_completion("walk|takeover|addresses"),
             help="The smv model: a message's path (walk, the default), client failover (takeover), or a path between "
             "addresses.",
         ),

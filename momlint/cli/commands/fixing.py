@@ -8,13 +8,14 @@ import typer
 
 from momlint.cli.commands.help_pages import help_layout
 from momlint.cli.commands.options import (
+    READING,
     Force,
     Paths,
     TopologyName,
     TopologyPath,
+    takes,
+    word_completion,
 )
-from momlint.cli.commands.sharing import READING, takes
-from momlint.cli.completing import words
 from momlint.run.options import ReadingOptions
 
 if TYPE_CHECKING:
@@ -57,7 +58,8 @@ def plan(
     show: Annotated[
         str | None,
         typer.Option(
-            **words("slsd|colours|tables|super|lookup"), help="Print this table instead of the failures section."
+            **word_completion("slsd|colours|tables|super|lookup"),
+            help="Print this table instead of the failures section.",
         ),
     ] = None,
     broker: Annotated[
@@ -66,7 +68,7 @@ def plan(
     sets: Annotated[
         str,
         typer.Option(
-            **words("auto|listed|except"),
+            **word_completion("auto|listed|except"),
             help="List the failure scenarios that a route applies to, or the exceptions. auto uses the shorter form, "
             "and writes default and wildcard routes in YAML.",
         ),
@@ -96,8 +98,8 @@ def plan(
     .csv or .parquet output, the routes go to that file and the section refers to it. Bridged topologies and broker
     configuration are not supported.
     """
-    from momlint.cli.recovery.plan import PlanningArguments
-    from momlint.cli.recovery.plan import plan as run_plan
+    from momlint.cli.plan import PlanningArguments
+    from momlint.cli.plan import plan as run_plan
 
     arguments = PlanningArguments(
         path, output, show, broker, sets, topology, spark, jobs, names, in_place, reading, force=force

@@ -11,9 +11,9 @@ from momlint.cli.commands.options import (
     Force,
     Output,
     TextOrJson,
+    word_completion,
 )
-from momlint.cli.completing import rules as rules_like
-from momlint.cli.completing import words
+from momlint.cli.commands.options import complete_rules as rules_like
 from momlint.cli.information.schema import KINDS
 
 
@@ -39,7 +39,7 @@ def explain(
 
 def rules(
     format: Annotated[
-        str, typer.Option("--format", "-f", **words("text|json|markdown"), help="The output format.")
+        str, typer.Option("--format", "-f", **word_completion("text|json|markdown"), help="The output format.")
     ] = "text",
 ) -> None:
     """List the rules."""
@@ -65,7 +65,7 @@ def show_settings(
 def schema(
     output: Output = None,
     force: Force = False,
-    of: Annotated[str, typer.Option(**words(KINDS), help="The format to describe.")] = "topology",
+    of: Annotated[str, typer.Option(**word_completion(KINDS), help="The format to describe.")] = "topology",
 ) -> None:
     """Print the JSON Schema of an input or output format."""
     import json

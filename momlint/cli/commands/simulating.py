@@ -8,21 +8,22 @@ import typer
 
 from momlint.cli.commands.help_pages import help_layout
 from momlint.cli.commands.options import (
+    READING,
     Force,
     Jobs,
     Output,
     TopologyName,
     TopologyPath,
+    takes,
+    word_completion,
 )
-from momlint.cli.commands.sharing import READING, takes
-from momlint.cli.completing import words
 
 if TYPE_CHECKING:
-    from momlint.cli.recovery.simulate import Arguments
+    from momlint.cli.simulate import Arguments
 
 
 @help_layout("script", "failures", "policy", "all_policies", "runs", "form", "plot")
-@takes(*READING, record="momlint.cli.recovery.simulate:Arguments")
+@takes(*READING, record="momlint.cli.simulate:Arguments")
 def simulate(
     arguments: Arguments,
     path: TopologyPath = ".",
@@ -49,7 +50,9 @@ def simulate(
     all_policies: Annotated[bool, typer.Option("--all", help="Compare all six policies.")] = False,
     seed: Annotated[int, typer.Option(metavar="NUMBER", help="The seed for random delays.")] = 0,
     runs: Annotated[int, typer.Option(metavar="NUMBER", help="The number of runs, with consecutive seeds.")] = 1,
-    form: Annotated[str, typer.Option("--format", "-f", **words("text|json|csv"), help="The output format.")] = "text",
+    form: Annotated[
+        str, typer.Option("--format", "-f", **word_completion("text|json|csv"), help="The output format.")
+    ] = "text",
     log: Annotated[bool, typer.Option("--log", help="List every message that is sent.")] = False,
     output: Output = None,
     force: Force = False,
@@ -65,6 +68,6 @@ def simulate(
 
     Exit codes: 0 success; 1 errors in the script; 2 invalid usage or a topology that cannot be simulated.
     """
-    from momlint.cli.recovery.simulate import simulate as run_simulate
+    from momlint.cli.simulate import simulate as run_simulate
 
     raise typer.Exit(run_simulate(arguments))

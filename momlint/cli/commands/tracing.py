@@ -8,6 +8,7 @@ import typer
 
 from momlint.cli.commands.help_pages import help_layout
 from momlint.cli.commands.options import (
+    READING,
     Colour,
     Destination,
     Fail,
@@ -16,9 +17,9 @@ from momlint.cli.commands.options import (
     Source,
     TextOrJson,
     TopologyName,
+    takes,
+    word_completion,
 )
-from momlint.cli.commands.sharing import READING, takes
-from momlint.cli.completing import words
 from momlint.run.options import ReadingOptions
 
 _Paths = Annotated[
@@ -93,7 +94,9 @@ def why(
     topology: TopologyName = None,
     engine: Annotated[
         str | None,
-        typer.Option(**words("auto|graph|smt"), help="The engine. The default, auto, runs both and compares them."),
+        typer.Option(
+            **word_completion("auto|graph|smt"), help="The engine. The default, auto, runs both and compares them."
+        ),
     ] = None,
     format: TextOrJson = "text",
 ) -> None:
@@ -143,7 +146,7 @@ def diff(
     ] = None,
     strict: Annotated[bool, typer.Option("--strict", help="Exit with 3 if some input could not be read.")] = False,
     form: Annotated[
-        str, typer.Option("--format", "-f", **words("text|json|markdown"), help="The output format.")
+        str, typer.Option("--format", "-f", **word_completion("text|json|markdown"), help="The output format.")
     ] = "text",
     output: Output = None,
     force: Force = False,

@@ -8,12 +8,13 @@ import typer
 
 from momlint.cli.commands.help_pages import help_layout
 from momlint.cli.commands.options import (
+    READING,
     Fail,
     Force,
     Output,
     Paths,
+    takes,
 )
-from momlint.cli.commands.sharing import READING, takes
 
 if TYPE_CHECKING:
     from momlint.run.options import Arguments

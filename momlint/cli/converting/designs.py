@@ -16,9 +16,8 @@ from momlint.checking import report_on
 from momlint.checking.reading import open_unit
 from momlint.cli import exits, topologies
 from momlint.cli.console import complain, refuse_input, write
-from momlint.cli.converting.importing import document_name
-from momlint.cli.converting.link_kinds import kind_lines
-from momlint.cli.converting.references import pinned_deployment_key
+from momlint.cli.converting.deployment_key import pinned_deployment_key
+from momlint.cli.converting.importing import document_name, kind_lines
 from momlint.findings import Report
 from momlint.findings.verdict import Property, State
 from momlint.model.network.export import design_lines

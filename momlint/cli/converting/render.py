@@ -26,26 +26,30 @@ Only ``smv`` has specifications. They take momlint's own results for filters, re
 - They omit a part of a publication that never arrives, for which MOM803 is a warning.
 - A topic that grows without limit becomes ``too_long`` and stops. NuSMV's answer about such a topic means nothing.
 - Above 1,000,000 forwarding steps, they keep two twins of each kind. ``render`` refuses what is then still too large.
+
+Names the requirements of a topology that a rendered model does not check.
 """
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.base.errors import UsageError
 from momlint.cli import exits, topologies
 from momlint.cli.console import complain, write
-from momlint.cli.converting.omissions import with_note, with_omissions
 from momlint.findings.masking import mask
 from momlint.model.topology.masking import masked_topology
 from momlint.model.topology.service_levels import has_service_levels
+from momlint.model.topology.uplinks import needs_each_uplink
 from momlint.run import settings
 from momlint.run.options import ReadingOptions
 
 if TYPE_CHECKING:
     from momlint.model.routed.overlay import Overlay
     from momlint.model.topology import LoadedTopology, Topology
+
 
 #: The output languages. ``cub`` (Cubicle) describes publish/subscribe clients.
 LANGUAGES = ("smv", "smt2", "graphml", "cub", "yaml", "compose")
@@ -56,6 +60,8 @@ _REDUCED_NOTE = (
     "This is a reduced network, with {kept:,} of the {total:,} brokers. "
     "Of the edges with the same links and clients, two stand for all."
 )
+
+_COMMENT_SIGNS = {"smv": "--", "smt2": ";"}
 
 
 class RenderArguments(NamedTuple):
@@ -103,7 +109,7 @@ def _text(loaded: LoadedTopology, topology: Topology, arguments: RenderArguments
 
         return long_form(loaded, masked_yaml_name)
     if arguments.to == "graphml":
-        from momlint.cli.converting.exchange import graphml
+        from momlint.cli.converting.graphml import graphml
 
         if loaded.origins.members or any(broker.zone for broker in topology.brokers):
             complain("momlint: note: GraphML omits zones, and has one node for each cluster")
@@ -336,3 +342,52 @@ def _scripts_of_level(topology: Topology, arguments: RenderArguments) -> _LevelS
     ]
     scripts += derived_scripts(BudgetModel(topology, overlay), dests)
     return _LevelScripts(scripts, covered, has_cut_route(extended, overlay))
+
+
+def with_omissions(
+    text: str,
+    language: str,
+    topology: Topology,
+    covered: Collection[str],
+    *,
+    has_ties: bool = False,
+    has_wide_subscriptions: bool = False,
+    further: Collection[str] = (),
+) -> str:
+    """Add a comment to a model's heading that lists the declared keys which are not `covered`, and `further` gaps."""
+    topics, tolerate = topology.topics, topology.tolerate
+    choices = [choice for link in topology.links for choice in link.address_choices]
+    may_stop_stores = any(cluster.is_designed or topology.may_lose_brokers for cluster in topology.clusters)
+    has_specs = bool(topology.specs) and "specs" in covered
+    declared = {
+        "delivery of topics": bool(topics),
+        "max_hops": any(topic.max_hops is not None for topic in topics),
+        "max_latency_ms": any(topic.has_latency_budget for topic in topics),
+        "durable": any(topic.durable for topic in topics),
+        "tolerate": tolerate is not None and (tolerate.has_failures or tolerate.restarts or tolerate.domain_counts),
+        "deduplicated": any(link.deduplicated for link in topology.links),
+        "duplicates under several names": has_wide_subscriptions,
+        "addresses that are picked at run time": any(not choice.follows_failure for choice in choices),
+        "links that stay at a standby": any(choice.follows_failure for choice in choices),
+        "takeover": bool(topology.takeover),
+        "uplinks": needs_each_uplink(topology),
+        "equally short paths": has_ties,
+        "specs": bool(topology.specs),
+        **dict.fromkeys(further, True),
+        "availability of stores": may_stop_stores,
+        "specs while a cluster or topic accepts no write": may_stop_stores and has_specs,
+        **{section: section in topology.section_places for section in ("pubsub", "delivery")},
+    }
+    omitted = [key for key, is_declared in declared.items() if is_declared and key not in covered]
+    if not omitted:
+        return text
+    return with_note(
+        text, language, f"Omitted in whole or in part: {', '.join(omitted)}. Use `momlint check` for these."
+    )
+
+
+def with_note(text: str, language: str, note: str) -> str:
+    """Add a comment below the first line of a model, and print it as a note."""
+    complain(f"momlint: note: {note}")
+    heading, _, body = text.partition("\n")
+    return f"{heading}\n{_COMMENT_SIGNS[language]} {note}\n{body}"

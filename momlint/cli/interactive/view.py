@@ -52,13 +52,13 @@ class _NamedFailure:
         try:
             if part.bridged:
                 from momlint.answers.bridged.routes import BridgedAnswers
-                from momlint.cli.queries import failures
+                from momlint.cli.queries import bridged_failures
 
-                return failures.failed_names(part, BridgedAnswers(part.topology), self._names)
+                return bridged_failures.failed_names(part, BridgedAnswers(part.topology), self._names)
             from momlint.answers.routed.routes import RoutedAnswers
-            from momlint.cli.queries import routed_failures
+            from momlint.cli.queries import routed
 
-            return routed_failures.failed_names(RoutedAnswers(part.topology), self._names)
+            return routed.failed_names(RoutedAnswers(part.topology), self._names)
         except UsageError as error:
             self._errors.append(error)
             return ()

@@ -1,10 +1,16 @@
 """Implement ``momlint trace`` and ``momlint why`` for bridged topologies.
 
 `_trace` and `_why` answer for the brokers alone, as if every link could connect. `_over_working_links` then withdraws a
-delivery that needs a broken link, and `momlint.cli.queries.client_answers` adds the clients at both ends. The checks of
+delivery that needs a broken link, and `momlint.cli.queries.clients` adds the clients at both ends. The checks of
 ``check`` have the last word, through `momlint.cli.queries.replaying`.
 
 A delivery is *certain* unless it depends on a choice at run time, such as which broker answers at a shared address.
+
+Shows the sums of ``max_outage`` in the answer of ``why``.
+
+Finds the smallest edit that delivers a message, so that ``momlint why`` suggests the same line as MOM803.
+
+Names the JetStream streams that store a message, for ``momlint why``.
 """
 
 from __future__ import annotations
@@ -15,6 +21,7 @@ from functools import partial
 from typing import NamedTuple, TypeAlias
 
 from momlint.answers.bridged.routes import BridgedAnswers
+from momlint.answers.bridged.stores import UNKNOWN, BacklogSum, backlog_sums
 from momlint.answers.records import (
     ANSWER_SECONDS,
     REASONS,
@@ -27,15 +34,25 @@ from momlint.answers.records import (
     TracedStop,
     Travelling,
 )
-from momlint.base.clock import limited
+from momlint.base.clock import limited, with_timer_paused
 from momlint.base.errors import TooLarge, UsageError
-from momlint.base.phrasing import arrow, counted, joined
+from momlint.base.phrasing import arrow, counted, joined, listed
+from momlint.checking.advice.corrections import Clues, Corrector, EditedInput
 from momlint.cli import exits, topologies
 from momlint.cli.console import complain
-from momlint.cli.queries.answers import BridgedAnswer, MessageReach, line_data, shorten, table
-from momlint.cli.queries.bridged_context import BridgedContext
-from momlint.cli.queries.chains import broken_conditions, chain_data, chain_lines, chains_of
-from momlint.cli.queries.client_answers import (
+from momlint.cli.queries.answers import (
+    BridgedAnswer,
+    MessageReach,
+    broken_conditions,
+    chain_data,
+    chain_lines,
+    chains_of,
+    line_data,
+    shorten,
+    table,
+)
+from momlint.cli.queries.bridged_failures import BridgedContext, selected_scenario
+from momlint.cli.queries.clients import (
     trace_with_clients,
     unless_stopped,
     unreached_client,
@@ -44,11 +61,12 @@ from momlint.cli.queries.client_answers import (
 )
 from momlint.cli.queries.query import FlowQuery
 from momlint.cli.queries.replaying import requirement_report
-from momlint.cli.queries.streams import stream_lines
+from momlint.model.facts.amounts import UNLIMITED, seconds_of
 from momlint.model.failures import Scenario
 from momlint.model.opened import located_gaps, real_location
+from momlint.model.topology.covering import covers
 from momlint.report.review import brokers_phrase, topics_phrase
-from momlint.tools.flow.topology import OpenedTopology
+from momlint.tools.flow.topology import OpenedTopology, SourceLine, topologies_of
 from momlint.tools.flow.wording import describe_latency
 
 #: Text output lists at most this many stops with the same broker and reason.
@@ -57,6 +75,8 @@ _MAX_ALIKE = 3
 _MAX_OTHER_HOPS = 3
 _REPEATS = {None: "", "loop": " (loops)", "growth": " (loops with a new topic)", "duplicate": " (continues as above)"}
 _BetweenBrokers: TypeAlias = Callable[[FlowQuery, BridgedAnswers, Scenario], BridgedAnswer]
+
+_RESULTS = {"yes": "has room", "no": "has no room", UNKNOWN: "may have no room"}
 
 
 def trace(query: FlowQuery, *, is_verbose: bool = False) -> int:
@@ -91,7 +111,6 @@ def _answer(
         answer = unless_stopped(variant, with_clients(variant, context, answer))
         if not shows_backlogs:
             return answer
-        from momlint.cli.queries.backlogs import with_backlogs
 
         return with_backlogs(variant, answer)
 
@@ -365,8 +384,6 @@ def _why(query: FlowQuery, answers: BridgedAnswers, scenario: Scenario) -> Bridg
 
     edits = []
     if message.route is not None and message.route.status == "lost":
-        from momlint.cli.queries.edits import smallest_edits
-
         source = query.opened.brokers[ends.start]
         edits = smallest_edits(query, message.topic, source, dest or "", explanation.lines)
     if explanation.path:
@@ -423,3 +440,88 @@ def _copies(count: int | None) -> str:
     if count is None:
         return "endless copies"
     return ("at least " if count >= BridgedAnswers.most_copies else "") + counted(count, "copy", "copies")
+
+
+def with_backlogs(query: FlowQuery, answer: BridgedAnswer) -> BridgedAnswer:
+    """Add the queues of a delivered message, for the longest ``max_outage`` among the requirements on its route."""
+    arguments = query.arguments
+    entries = [route.requirement for route in answer.routes if route.requirement and route.requirement.max_outage]
+    # The outage happens in normal operation.
+    if not (entries and answer.success) or arguments.fail or arguments.colour:
+        return answer
+    assert arguments.topic is not None
+    assert query.goal is not None
+    entry = max(entries, key=lambda topic: seconds_of(topic.max_outage))
+    try:
+        sums = [*backlog_sums(query.opened.loaded, entry, arguments.topic, query.start, query.goal)]
+    except TooLarge:
+        return answer._replace(lines=[*answer.lines, "The copies in its queues are too many to count."])
+    if not sums:
+        return answer
+    rows, data = [], []
+    for each in sums:
+        line = query.opened.line(each.place)
+        rows.append((line.location, f"{each.queue} {_RESULTS[each.room]}: {', '.join(_clauses(each))}"))
+        rows += (("", f"  {sender}") for sender in each.senders)
+        facts = {name: value for name, value in each._asdict().items() if name not in ("queue", "place")}
+        data.append(facts | {"senders": [*each.senders], "file": line.file, "line": line.span.start.line})
+    lines = [*answer.lines, f"In an outage of {entry.max_outage}:", *table(rows)]
+    return answer._replace(lines=lines, data=answer.data | {"backlogs": data})
+
+
+def _clauses(each: BacklogSum) -> Iterator[str]:
+    if each.messages is not None:
+        yield f"{each.load} for {each.outage} is {'at least ' if each.is_lower_bound else ''}{each.messages:,} messages"
+    if UNKNOWN in (each.max_messages, each.max_age):
+        yield "its limits are unknown"
+    elif each.max_messages == each.max_age == UNLIMITED:
+        yield "it has no limit"
+    if isinstance(each.max_messages, int):
+        yield f"it holds {each.max_messages:,}"
+    if each.max_age not in (UNKNOWN, UNLIMITED):
+        yield f"it keeps messages for {each.max_age}"
+
+
+def smallest_edits(
+    query: FlowQuery, topic: str, source: str, dest: str, obstacles: Sequence[DeliveryCause]
+) -> list[tuple[SourceLine, str]]:
+    """Return the line and the instruction of each smallest edit after which a message arrives."""
+    if query.is_sample:
+        return []  # An edit could break a topic that the sample lacks.
+
+    def delivers(trial: EditedInput) -> bool:
+        for edited in topologies_of([trial.opened]):
+            if edited.bridged and source in edited.brokers:
+                try:
+                    answers = BridgedAnswers(edited.topology)
+                    scenario = selected_scenario(query, answers)
+                    deliveries = answers.deliveries(edited.brokers.index(source), topic, scenario)
+                except (TooLarge, UsageError):
+                    return False  # An edit that makes too many copies, or renames what fails, is no correction.
+                return any(delivery.broker == dest for delivery in deliveries)
+        return False
+
+    lines = {(line.file, line.span.start.line) for line in (query.opened.line(cause.place) for cause in obstacles)}
+    at_limit = any(cause.kind == "hops" for cause in obstacles[:1])
+    corrector = Corrector(query.opened.opened, query.options)
+    clues = Clues([topic], [source, dest], lines)
+    # The search counts its own trials, so it must not use the time of the query.
+    answer = with_timer_paused(lambda: corrector.search(clues, delivers, at_limit=at_limit))
+    return [
+        (query.opened.quoted(edit.file, edit.replacements[0].span, corrector.near_misses.text_at(edit.line)), advice)
+        for edit, advice in ((correction.edit, correction.advice) for correction in answer.corrections)
+    ]
+
+
+def stream_lines(query: FlowQuery, topic: str) -> list[str]:
+    """Return a heading and a row for each entry that declares an origin of a subject, or nothing without one."""
+    rows = []
+    entry_stores = query.opened.topology.entry_stores.values()
+    for entry in dict.fromkeys(entry for entries in entry_stores for entry in entries):
+        if entry.stream is None or not covers(entry.stream.subject, topic, "nats"):
+            continue
+        places = [" or ".join(origin.brokers) for origin in entry.stream.origins if origin.entry == entry.name]
+        if places:
+            line = query.opened.line_at(*(entry.placement_location or entry.location))
+            rows.append((line.location, f"a stream listens to {entry.stream.subject} in {listed(places, plain=True)}"))
+    return ["It is stored on its way:", *table(rows)] if rows else []

@@ -18,10 +18,13 @@ missing links.
 
 A removed ``takeover`` exempts routes, so ``check`` passes. ``diff`` always names it as a weaker promise. It is also
 breaking if ``diff`` lists the paths under that failure.
+
+Finds the effects of an edit on the running system for ``momlint diff``, in the same way as ``check --base``.
 """
 
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 from collections.abc import Callable, Sequence
@@ -33,11 +36,16 @@ from typing import NamedTuple
 from momlint.base.access import reason
 from momlint.base.drives import relative_path
 from momlint.base.errors import UsageError
+from momlint.base.old_files import is_old, plain_name
+from momlint.checking.base_revision import BaseCopy
+from momlint.checking.results import FileResult, add_problem
+from momlint.checking.units import files_of
 from momlint.cli import exits, topologies
 from momlint.cli.console import Progress, refuse_input, write
 from momlint.cli.queries.evaluating import reports_on
 from momlint.cli.queries.large_tables import PairedSamples, Version
-from momlint.findings import Report
+from momlint.deployments.changes.effects.check import ChangeEffects
+from momlint.findings import Report, Severity
 from momlint.findings.change_records import AppliedEffect, ChangedLine, ComparedClasses, Comparison, Review
 from momlint.findings.verdict import State
 from momlint.model.network.facts import reading_all_grants
@@ -49,8 +57,9 @@ from momlint.report import review as review_report
 from momlint.rules.analysers import complete
 from momlint.run import settings
 from momlint.run.checking import Opener
-from momlint.run.options import ReadingOptions
-from momlint.source.workspace import ReadTimeout
+from momlint.run.options import ReadingOptions, comparison_arguments_of
+from momlint.source.revisions.git import Revision, relative_name
+from momlint.source.workspace import ReadTimeout, Workspace, attempt
 from momlint.tools.diff.fact_lines import FactLines
 from momlint.tools.diff.fact_review import FactReview
 from momlint.tools.diff.matching import RepositoryVersion, match
@@ -178,8 +187,6 @@ def _open_paths(arguments: DiffArguments) -> tuple[_Input, _Input]:
         if not version.topologies and (version.units or not (other.topologies or _allows_empty(arguments))):
             raise topologies.nothing_found(version.root)
     if _may_have_effects(old, arguments):
-        from momlint.cli.queries.diff_effects import effects_between
-
         files = topologies.files_of(old.units)
         new = _with_effects(new, partial(effects_between, old_path, new_path, files, arguments.reading))
     return old, new
@@ -233,8 +240,6 @@ def _open_revision(arguments: DiffArguments, ref: str) -> tuple[_Input, _Input]:
         old_version = Version(old_paths, os.curdir, old_reading, folder)
         old, new = _open_both(old_version, Version([*filter(_exists, paths)], root, reading), arguments)
         if _may_have_effects(old, arguments):
-            from momlint.cli.queries.diff_effects import effects_since
-
             files = [os.path.join(root, file) for file in topologies.files_of(old.units)]
             new = _with_effects(new, partial(effects_since, revision, paths, files, reading))
     if not old.topologies and not new.topologies and not _allows_empty(arguments):
@@ -365,3 +370,74 @@ def _working(topology: OpenedTopology) -> ResolvedTopology:
     from momlint.checking.broken_links import without_broken_links
 
     return without_broken_links(topology.loaded)[0]
+
+
+def effects_between(old: str, new: str, old_files: Sequence[str], reading: ReadingOptions) -> list[AppliedEffect]:
+    """Return the effects of replacing a folder, or a file with one of the same name. Other paths have none."""
+    if os.path.isdir(old) and os.path.isdir(new):
+        path = os.curdir
+    elif os.path.isfile(old) and os.path.isfile(new) and os.path.basename(old) == os.path.basename(new):
+        path, old, new = os.path.basename(new), os.path.dirname(old) or os.curdir, os.path.dirname(new) or os.curdir
+    else:
+        return []
+    revision = Revision(work_tree=Path(new).resolve(), folder=Path(old).resolve(), submodules=[])
+    names = [os.path.relpath(file, old) for file in old_files]
+    reading = reading._replace(
+        root=reading.root and os.path.abspath(reading.root),
+        var_file=[*map(os.path.abspath, reading.var_file)],
+        values=[*map(os.path.abspath, reading.values)],
+    )
+    with contextlib.chdir(new):
+        effects = effects_since(revision, [path], names, reading)
+    return [_in_folder(effect, old if effect.line.is_old else new) for effect in effects]
+
+
+def effects_since(
+    revision: Revision, paths: Sequence[str], old_files: Sequence[str], reading: ReadingOptions
+) -> list[AppliedEffect]:
+    """Return the effects of the edits at some paths. `old_files` are those that the revision's deployments read.
+
+    Raise `ReadTimeout`.
+    """
+    paths = [*map(relative_name, paths)]
+    run = topologies.run_of(paths, reading)
+    with run.inputs.reading():
+        units, workspace = run.inputs.units(), run.options.workspace()
+        arguments = comparison_arguments_of(run.arguments)
+        base = BaseCopy(revision, arguments, workspace)
+        base.search(paths, (), arguments)
+        used = (file for unit in units for file in files_of(unit, workspace))
+        files = {*map(relative_name, (*old_files, *used, *base.kinds, *run.inputs.kinds))}
+        with base.entered():
+            former = {file: _content(file, base.workspace) for file in files}
+        edited = {file for file in files if _content(file, workspace) != former[file]}
+        if not edited:
+            return []
+        effects = ChangeEffects(base, edited, run.inputs.kinds, units, workspace)
+        workspace.in_time(effects.compare, len(files) * 10)
+        problems = workspace.in_time(partial(effects.problems, designs=()), len(files) * 10)
+        result = FileResult()
+        for problem in problems:
+            add_problem(result, problem, min(edited), run.options)
+    return [
+        AppliedEffect(
+            effect=str(problem.data["effect"]),
+            breaking=finding.severity is Severity.ERROR,
+            code=finding.code,
+            name=str(problem.data["name"]),
+            address=str(problem.data["address"]),
+            message=str(finding.message),
+            help=str(finding.help),
+            line=ChangedLine(plain_name(finding.file), finding.span.start.line, is_old(finding.file)),
+        )
+        for problem, finding in zip(problems, result.findings, strict=True)
+        if "effect" in problem.data and "fields" not in problem.data  # A field without a rule has no effect to list.
+    ]
+
+
+def _content(file: str, workspace: Workspace) -> bytes | None:
+    return attempt(partial(workspace.access(file).read, file))
+
+
+def _in_folder(effect: AppliedEffect, folder: str) -> AppliedEffect:
+    return effect._replace(line=effect.line._replace(file=os.path.normpath(os.path.join(folder, effect.line.file))))

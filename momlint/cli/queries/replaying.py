@@ -12,7 +12,7 @@ from dataclasses import replace
 from momlint.answers.records import VIOLATIONS, Destination, Reception, ReplayedRoute
 from momlint.base.phrasing import arrow
 from momlint.cli.queries.answers import BridgedAnswer, line_data, table
-from momlint.cli.queries.bridged_context import BridgedContext
+from momlint.cli.queries.bridged_failures import BridgedContext
 from momlint.cli.queries.evaluating import evaluate
 from momlint.cli.queries.query import FlowQuery
 from momlint.findings.verdict import State

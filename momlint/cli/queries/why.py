@@ -24,11 +24,9 @@ from momlint.base.decimals import written
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import arrow, counted, joined
 from momlint.cli import exits, topologies
-from momlint.cli.queries.answers import table
-from momlint.cli.queries.chains import Chain, broken_conditions, chain_data, chain_lines, chains_of
+from momlint.cli.queries.answers import Chain, broken_conditions, chain_data, chain_lines, chains_of, table
 from momlint.cli.queries.query import FlowQuery, QueryArguments
-from momlint.cli.queries.routed_failures import selected_scenario
-from momlint.cli.queries.routed_parts import Distribution, choice_data, tie_data
+from momlint.cli.queries.routed import Distribution, choice_data, selected_scenario, tie_data
 from momlint.model.failures import Scenario
 from momlint.model.topology.takeover import split_brokers
 from momlint.report.changes import describe_overruns, overrun_object

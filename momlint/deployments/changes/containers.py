@@ -6,7 +6,7 @@ from collections.abc import Collection
 
 from momlint.base.read_cache import real_path
 from momlint.model.network.addresses import Address
-from momlint.readers.formats.commands import commands_of
+from momlint.readers.formats.containers import commands_of
 from momlint.readers.formats.filesystem import ContainerFiles
 from momlint.readers.formats.model import Service
 from momlint.source.values import walk

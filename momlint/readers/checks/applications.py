@@ -1,10 +1,18 @@
 """Checks each application against its broker: its connection, its login and the names it uses (MOM808, MOM830).
 
 A *session* is an application's use of one broker, and its `ClientHop` is the result of checking it.
+
+Describes the faults in the login and the names of an application.
+
+Finds the names in clients' settings that nearly match another name at the same broker (MOM808).
+
+For example, a client reads ``order.created``, which nothing declares or writes, while another writes
+``orders.created``. A name without such a neighbour is no fault, because application code may write it.
 """
 
 from __future__ import annotations
 
+import re
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
@@ -13,7 +21,8 @@ from typing import Final, NamedTuple
 
 from momlint.base.loading import load
 from momlint.base.phrasing import phrase
-from momlint.findings import Problem
+from momlint.base.spelling import closest, is_slip
+from momlint.findings import Problem, Related
 from momlint.findings.verdict import Condition, Standing
 from momlint.model.facts.client_options import ClientOption
 from momlint.model.facts.clients import ClientCondition, ClientHop, ClientName, Direction, NameKind
@@ -31,13 +40,22 @@ from momlint.model.network.network import Network
 from momlint.model.network.outcomes import ConditionOutcome
 from momlint.model.network.rights import Login
 from momlint.readers.checks.certainty import OTHER_ADDRESS, OTHER_MEMBER, doubt_about, doubted, graded
-from momlint.readers.checks.hops.attempts import Attempt, are_fixed, dialled_members
 from momlint.readers.checks.hops.remote import Remotes
-from momlint.readers.checks.hops.sessions import attempts_of, best_outcomes, settings_problem, unusable
+from momlint.readers.checks.hops.sessions import (
+    Attempt,
+    are_fixed,
+    attempts_of,
+    best_outcomes,
+    dialled_members,
+    settings_problem,
+    unusable,
+)
 from momlint.readers.checks.hops.starting import start_for_clients
-from momlint.readers.checks.misspelt_names import with_near_misses
 
 _OF_CONNECTIONS: Final = (Condition.CONNECT, Condition.LOGIN)
+
+_SEPARATOR: Final = re.compile(r"[._/:-]")
+_WILDCARD: Final = re.compile(r"[*>#+]")
 
 
 class ApplicationResults(NamedTuple):
@@ -133,8 +151,6 @@ class _Judge:
         hop = hop._replace(routing_keys=_routing_keys(owner, session, account))
         for key in hop.routing_keys:
             if key.is_missing and key.direction:
-                from momlint.readers.checks.client_problems import unbound_problem
-
                 self.problems.append(unbound_problem(hop, key))
         names = tuple(self._name(application, use, account) for use in session.uses)
         hop = self._with_account(hop._replace(names=names), session, account)
@@ -223,8 +239,6 @@ class _Judge:
     def _refuse_login(self, hop: ClientHop, refusal: SessionRefusal, account: Account) -> ClientHop:
         """Return the hop with a broken login. Report that, unless the connection fails earlier."""
         if all(condition.standing is not Standing.BROKEN for condition in hop.conditions):
-            from momlint.readers.checks.client_problems import login_problem
-
             self.problems.append(
                 graded(login_problem(hop, refusal, account), self._doubt_about(account), refusal.doubt)
             )
@@ -280,8 +294,6 @@ class _Judge:
             name = name._replace(inlet=account.inlet(use.name))
         is_missing = account.is_missing is not None and account.is_missing(use, application.is_observer)
         if is_missing or (account.lacks_creator is not None and account.lacks_creator(use)):
-            from momlint.readers.checks.client_problems import undeclared_problem
-
             problem = undeclared_problem(application, name, account)
             doubt = f"something outside these files declares the {name.kind}"
             if account.has_all_declarers and not application.is_observer:
@@ -296,8 +308,6 @@ class _Judge:
         }
         name = name._replace(may_read=_is_allowed(logins["reads"]), may_write=_is_allowed(logins["writes"]))
         if name.standing is Standing.BROKEN:
-            from momlint.readers.checks.client_problems import permission_problem
-
             problem = permission_problem(application, name, account, logins)
             self.problems.append(graded(problem, self._doubt_about_right(name, account)))
         return name
@@ -343,3 +353,213 @@ def _is_allowed(login: Login | None) -> bool | None:
     if login.missing:
         return False
     return True if login.is_granted else None
+
+
+def login_problem(hop: ClientHop, refusal: SessionRefusal, account: Account) -> Problem:
+    file, span = hop.location
+    message = phrase("client-refused", client=hop.client, why=refusal.why)
+    related = () if account.grants_at is None else (Related(*account.grants_at, "the user's rights are declared here"),)
+    data = {"client": hop.client}
+    return Problem(
+        code="MOM808",
+        span=span,
+        message=message,
+        help=refusal.advice,
+        related=related,
+        file=file,
+        label="connection fails",
+        data=data,
+    )
+
+
+def unbound_problem(hop: ClientHop, key: ClientName) -> Problem:
+    file, span = key.location
+    message = phrase("client-key-unbound", client=hop.client, name=key.name)
+    problem = Problem(
+        "MOM808", span, message, "correct the key, or add a binding", file=file, data={"client": hop.client}
+    )
+    return graded(problem, "an application adds the binding")
+
+
+def undeclared_problem(application: Application, name: ClientName, account: Account) -> Problem:
+    file, span = name.location
+    declared = account.declared.get(name.kind, {})
+    nearest = closest(name.name or "", declared)
+    message = phrase(
+        "client-names-undeclared", client=application.name, kind=name.kind, name=name.name, broker=account.node
+    )
+    advice = f"correct the name, or declare the {name.kind}"
+    related = () if nearest is None else (Related(*declared[nearest], f"the {name.kind} `{nearest}` is declared here"),)
+    data = {"client": application.name, name.kind: name.name or ""}
+    return Problem(
+        code="MOM808",
+        span=span,
+        message=message,
+        help=advice,
+        related=related,
+        file=file,
+        label="not declared",
+        data=data,
+    )
+
+
+def permission_problem(
+    application: Application, name: ClientName, account: Account, logins: Mapping[Direction, Login | None]
+) -> Problem:
+    """Return the MOM830 problem for a name that the user may not use, with advice for each missing right."""
+    file, span = name.location
+    refusing = [login for direction, login in logins.items() if login is not None and name.direction in ("", direction)]
+    needs = [*dict.fromkeys(need for login in refusing for need in login.missing)]
+    who = phrase("named-user", name=account.user) if account.user else phrase("client-user")
+    right = needs[0].what if len(needs) == 1 else phrase("right-to-use", kind=name.kind, name=name.name)
+    message = phrase("client-lacks-right", client=application.name, who=who, what=right, broker=account.node)
+    advice = f"correct the name, or {', or '.join(dict.fromkeys(need.advice for need in needs))}"
+    related = () if account.grants_at is None else (Related(*account.grants_at, "the user's rights are declared here"),)
+    data = {"client": application.name, name.kind: name.name or ""}
+    return Problem(
+        code="MOM830",
+        span=span,
+        message=message,
+        help=advice,
+        related=related,
+        file=file,
+        label="not permitted",
+        data=data,
+    )
+
+
+class _Names:
+    """The names of one kind at one broker, as its MQTT clients or its other clients spell them."""
+
+    def __init__(self, declared: Mapping[str, Location], *, is_mqtt: bool) -> None:
+        self._is_mqtt = is_mqtt
+        self.declared = {self._spelt(name, is_mqtt=False): location for name, location in declared.items()}
+        #: The clients that may write or read each name, with the setting that names it.
+        self.writers: dict[str, dict[str, Location]] = defaultdict(dict)
+        self.readers: dict[str, dict[str, Location]] = defaultdict(dict)
+
+    def add(self, text: str, name: ClientName, hop: ClientHop) -> None:
+        """Record that a client uses a name."""
+        spelt = self._spelt(text, is_mqtt=_is_mqtt_topic(name, hop))
+        if name.direction != "reads":
+            self.writers[spelt][hop.client] = name.location
+        if name.direction != "writes":
+            self.readers[spelt][hop.client] = name.location
+
+    def _spelt(self, name: str, *, is_mqtt: bool) -> str:
+        """Translate a name. A broker with several protocols treats MQTT's ``a/b`` as ``a.b``."""
+        if is_mqtt == self._is_mqtt:
+            return name
+        source, target = ("/", ".") if is_mqtt else (".", "/")
+        return name if target in name else name.replace(source, target)
+
+    @cached_property
+    def _by_key(self) -> Mapping[str, list[str]]:
+        by_key = defaultdict(list)
+        for name in {*self.declared, *self.writers, *self.readers}:
+            for key in _keys(name):
+                by_key[key].append(name)
+        return by_key
+
+    def counterpart(self, name: str, client: str, *, is_written: bool) -> Location | None:
+        """Return where a name is declared, or where another client may use it in the opposite direction."""
+        users = (self.readers if is_written else self.writers).get(name, {})
+        return self.declared.get(name) or next((at for user, at in users.items() if user != client), None)
+
+    def similar_to(self, name: str) -> list[str]:
+        """Return the names that differ by one typing error, or only in case and separators."""
+        candidates = {other for key in _keys(name) for other in self._by_key[key]} - {name}
+        return sorted(other for other in candidates if _plain(other) == _plain(name) or is_slip(name, other))
+
+
+def _plain(name: str) -> str:
+    return _SEPARATOR.sub("", name).lower()
+
+
+def _keys(name: str) -> set[str]:
+    """Return the name, and its forms without one letter. Similar names share a key, so few pairs are compared."""
+    plain = _plain(name)
+    return {plain, *(plain[:index] + plain[index + 1 :] for index, letter in enumerate(plain) if letter.isalpha())}
+
+
+def with_near_misses(
+    hops: Sequence[ClientHop], declared: Mapping[tuple[str, NameKind], Mapping[str, Location]]
+) -> tuple[list[ClientHop], list[Problem]]:
+    """Return the hops with `ClientName.near_miss`, and a warning for each name that a client reads in vain.
+
+    `declared` has the names that the configuration creates, by broker and kind.
+    """
+    tables: dict[tuple[str, NameKind], dict[bool, _Names]] = {}
+    for hop in hops:
+        for text, name in _literal_names(hop):
+            key = hop.node, name.kind
+            if key not in tables:
+                tables[key] = {is_mqtt: _Names(declared.get(key, {}), is_mqtt=is_mqtt) for is_mqtt in (False, True)}
+            for table in tables[key].values():
+                table.add(text, name, hop)
+
+    marked, problems = [], []
+    for hop in hops:
+        meant_for = {}
+        for text, name in _literal_names(hop):
+            table = tables[hop.node, name.kind][_is_mqtt_topic(name, hop)]
+            if match := _meant(text, name, hop, table):
+                meant, location = match
+                meant_for[name.kind, text] = meant
+                if _is_reported(name, hop, is_declared=meant in table.declared):
+                    problems.append(_problem(hop, name, meant, location))
+        if meant_for:
+            names = (name._replace(near_miss=meant_for.get((name.kind, name.name or ""), "")) for name in hop.names)
+            marked.append(hop._replace(names=tuple(names)))
+        else:
+            marked.append(hop)
+    return marked, problems
+
+
+def _is_mqtt_topic(name: ClientName, hop: ClientHop) -> bool:
+    return hop.protocol == "mqtt" and name.kind == "topic"
+
+
+def _literal_names(hop: ClientHop) -> Iterator[tuple[str, ClientName]]:
+    for name in hop.names:
+        if hop.node and name.name and name.kind != "group" and not _WILDCARD.search(name.name):
+            yield name.name, name
+
+
+def _meant(text: str, name: ClientName, hop: ClientHop, table: _Names) -> tuple[str, Location] | None:
+    """Return the name that `text` probably misspells, with its location. A client that has both names means both."""
+    is_written = name.direction == "writes"
+    if table.counterpart(text, hop.client, is_written=is_written):
+        return None
+    if not name.direction and table.counterpart(text, hop.client, is_written=True):
+        return None
+    own_names = {other.name for other in hop.names if other.kind == name.kind}
+    for similar in table.similar_to(text):
+        if similar not in own_names and (location := table.counterpart(similar, hop.client, is_written=is_written)):
+            return similar, location
+    return None
+
+
+def _is_reported(name: ClientName, hop: ClientHop, *, is_declared: bool) -> bool:
+    """Return whether a near miss gets a warning.
+
+    Between two clients, only the reader gets one. A name that the client cannot use has a finding already.
+    """
+    if name.direction == "writes" or name.standing is Standing.BROKEN:
+        return False
+    return name.direction == "reads" or is_declared or any(other.kind == "group" for other in hop.names)
+
+
+def _problem(hop: ClientHop, name: ClientName, meant: str, location: Location) -> Problem:
+    file, span = name.location
+    problem = Problem(
+        code="MOM808",
+        span=span,
+        message=phrase("client-near-miss", client=hop.client, kind=name.kind, name=name.name, meant=meant),
+        help=f"use `{meant}` here, or correct the name on the other side",
+        related=(Related(*location, f"`{meant}` is named here"),),
+        file=file,
+        label="probably misspelt",
+        data={"client": hop.client, name.kind: name.name or ""},
+    )
+    return graded(problem, f"application code writes to `{name.name}`")

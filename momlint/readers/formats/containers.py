@@ -1,8 +1,12 @@
-"""Records for how a service starts, and for the API calls that configure it afterwards."""
+"""Classifies the commands of a container. `momlint.readers.formats.scripts` has already evaluated its shell code.
+
+Records for how a service starts, and for the API calls that configure it afterwards.
+"""
 
 from __future__ import annotations
 
 import enum
+import posixpath
 import re
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Literal, NamedTuple
@@ -10,8 +14,9 @@ from typing import TYPE_CHECKING, Literal, NamedTuple
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.model.facts.choices import SharedAddress
+from momlint.readers.formats.allow_lists import allow_lists
 from momlint.readers.formats.distributions import repository_of
-from momlint.readers.formats.storage import Volume, host_volumes
+from momlint.readers.formats.filesystem import Volume, host_volumes
 from momlint.source.gaps import Aspect, limited_to
 from momlint.source.origin import Sourced
 from momlint.source.values import Scalar, Value
@@ -19,10 +24,26 @@ from momlint.source.values import Scalar, Value
 if TYPE_CHECKING:
     from momlint.readers.formats.filesystem import Mount
 
+
 #: The number of replicas of one workload that are checked separately.
 MAX_REPLICAS = 32
 #: The number of replicas of one workload that get a name as members of a cluster.
 MAX_NAMED_REPLICAS = 1_000
+
+
+def commands_of(container: Container) -> list[list[Sourced]]:
+    """Return the commands that a container runs. Its main command comes last."""
+    return [[*words] for words in (*container.steps, [*container.entrypoint, *container.command]) if words]
+
+
+def program_of(command: Sequence[Sourced]) -> str:
+    """Return the name of a command's program, without its folder."""
+    return posixpath.basename(command[0].value)
+
+
+def is_harmless(program: str) -> bool:
+    """Return whether a program neither starts a broker nor changes a config, apart from output that is redirected."""
+    return allow_lists("shell")["programs"].status(program) == "harmless"
 
 
 class ClientCall(NamedTuple):

@@ -9,12 +9,11 @@ from typing import TYPE_CHECKING, NamedTuple
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem, Span
 from momlint.model.facts.stores import PlacedPods
-from momlint.readers.formats.claims import AddressClaim
 from momlint.readers.formats.containers import ApiRequest, Container
 from momlint.readers.formats.distributions import Distribution
+from momlint.readers.formats.filesystem import FixedValues
 from momlint.readers.formats.guesses import Guess
-from momlint.readers.formats.reachability import DirectedPolicy, Placement
-from momlint.readers.formats.storage import FixedValues
+from momlint.readers.formats.reachability import AddressClaim, DirectedPolicy, Placement
 from momlint.source.decoding import Text
 from momlint.source.files import Files
 from momlint.source.gaps import Effect, gap, hides_no_link, without_links

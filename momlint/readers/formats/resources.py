@@ -10,7 +10,7 @@ from typing import TypeAlias
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
-from momlint.readers.formats.guards import Guard
+from momlint.readers.formats.conditions import Guard
 from momlint.readers.formats.strings import LocatedString
 from momlint.source.values import Invalid, Scalar
 

@@ -1,7 +1,19 @@
-"""Reports packaging that could define links between brokers and that momlint has no reader for.
+"""Searches the parts of a file that its reader did not use for signs of further links.
+
+Reports packaging that could define links between brokers and that momlint has no reader for.
 
 `find` searches a file's text for *signatures*: patterns such as a ``rabbitmqctl`` command that creates a shovel. A
 match becomes a gap, so that momlint claims no proof for an incomplete topology. Comments and prose are skipped.
+
+Searches many files for many keywords.
+
+One substring search for each keyword takes far longer than reading the file. The files of a repository share most of
+their words, so this module splits a file into words and searches only those that it has not seen before.
+
+Defines the signatures that belong to no single product: edits of config files and the packaging of brokers.
+
+A *signature* is a text pattern by which `momlint.readers.formats.unread` recognises link definitions that no reader
+handles.
 """
 
 from __future__ import annotations
@@ -9,17 +21,18 @@ from __future__ import annotations
 import binascii
 import os
 import re
+from collections import defaultdict
+from collections.abc import Iterable, Iterator
 from functools import cache
 
 from momlint.base.literals import may_match
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.readers.formats import compose
-from momlint.readers.formats.keywords import Keywords
 from momlint.readers.formats.known_products import Products
+from momlint.readers.formats.packaging import KIND, MANIFESTS, RENDER, LinkSignature, Unread
+from momlint.readers.formats.printed import blanked
 from momlint.readers.formats.searched_folders import LOCK_FILES
-from momlint.readers.formats.shared_signatures import all_signatures
-from momlint.readers.formats.signatures import LinkSignature
 from momlint.source.decoding import Text, decode
 from momlint.source.gaps import gap
 
@@ -97,6 +110,15 @@ _TITLES = {
     "config": "config file",
     "suffixed": "file with an unknown suffix",
 }
+
+_LETTERS = bytes(code if bytes([code]).islower() else ord(" ") for code in range(256))
+#: Limits on memory: the bytes that are split at once, and the total length of the remembered words.
+_CHUNK, _MAX_REMEMBERED = 1 << 20, 2 << 20
+
+
+def leftovers(file: str, text: Text, used: Iterable[tuple[int, int]], products: Products) -> list[Problem]:
+    """Return the unread link definitions outside the `used` ranges of offsets."""
+    return find(file, blanked(text.text, used).encode(errors="replace"), products)
 
 
 def may_matter(name: str) -> bool:
@@ -257,3 +279,129 @@ def problem_at(name: str, title: str, text: Text, offset: int, signature: LinkSi
     word = re.match(r"[^\s:=]*", text.text[offset : offset + 60])
     span = text.span(offset, offset + max(word.end() if word else 0, 1))
     return gap(span, phrase("links-not-read", what=signature.what, title=title), signature.help, file=name)
+
+
+class Keywords:
+    """A set of lower-case keywords. ``a&b`` requires both parts. Each keyword must contain a letter."""
+
+    def __init__(self, keywords: Iterable[bytes]) -> None:
+        # A keyword can occur only where its longest run of letters is inside a word.
+        self._by_anchor: dict[bytes, set[bytes]] = defaultdict(set)
+        # The shortest part is tested first, because the anchor is usually in another one.
+        self._parts = {keyword: sorted(keyword.split(b"&"), key=len) for keyword in keywords}
+        for keyword in self._parts:
+            self._by_anchor[max(keyword.translate(_LETTERS).split(), key=len)].add(keyword)
+        self._overlap = max(map(len, self._by_anchor))
+        self._anchors = re.compile(_any_of(self._by_anchor))
+        self._unrelated: set[bytes] = set()
+        self._related: dict[bytes, list[bytes]] = {}
+        self._remembered = 0
+
+    def found_in(self, lowered: bytes) -> set[bytes]:
+        """Return the keywords that occur in lower-case text."""
+        possible: set[bytes] = set()
+        for start in range(0, len(lowered), _CHUNK):
+            words = lowered[start : start + _CHUNK + self._overlap].translate(_LETTERS).split()
+            for word in set(words) - self._unrelated:
+                possible.update(self._related.get(word) or self._learn(word))
+        return {keyword for keyword in possible if -1 not in map(lowered.find, self._parts[keyword])}
+
+    def _learn(self, word: bytes) -> list[bytes]:
+        """Return and remember the keywords whose anchor is inside a word."""
+        self._remembered += len(word)
+        if self._remembered > _MAX_REMEMBERED:
+            self._unrelated, self._related, self._remembered = set(), {}, 0
+        if not self._anchors.search(word):
+            self._unrelated.add(word)
+            return []
+        keywords = [keyword for anchor, several in self._by_anchor.items() if anchor in word for keyword in several]
+        self._related[word] = keywords
+        return keywords
+
+
+def _any_of(words: Iterable[bytes]) -> bytes:
+    """Return a pattern for any of the words. Grouping them by their first letter makes it several times faster."""
+    rests: dict[bytes, list[bytes]] = defaultdict(list)
+    for word in words:
+        rests[word[:1]].append(word[1:])
+    return b"|".join(b"%s(?:%s)" % (first, b"|".join(rest)) for first, rest in rests.items())
+
+
+@cache
+def all_signatures(products: Products) -> tuple[LinkSignature, ...]:
+    """Return the signatures of the products and the shared ones, in the order in which they are tried."""
+    signatures = *products.unread.signatures, *_configs(products.unread), *_charts(products)
+    return tuple(sorted(signatures, key=lambda signature: signature.is_fallback))
+
+
+def _configs(unread: Unread) -> Iterator[LinkSignature]:
+    # After such a command, the broker runs something other than the checked text.
+    yield LinkSignature(
+        "the edit of a broker config",
+        RENDER,
+        ("script", "compose", "yaml"),
+        (*unread.keywords, *unread.edited_keywords),
+        rf"\b(?:sed +(?:-\w+ +)?-(?:\w*i|-in-place)|cat +[^\s<>]+ *>>).{{0,400}}?"
+        rf"(?:{unread.configs}|{unread.edited_files})",
+        is_command=True,
+    )
+    yield LinkSignature(
+        what="the Terraform broker resource",
+        help="write this file in HCL",
+        kinds=("json",),
+        keywords=(b'"resource"',),
+        pattern=rf'"(?:{unread.terraform_types})"\s*:',
+        context=r"\A.*\.(?:tf|tofu)\.json$",
+    )
+    yield LinkSignature(
+        what="the broker or router resource",
+        help=RENDER,
+        kinds=MANIFESTS,
+        keywords=unread.group_keywords,
+        pattern=rf"{KIND}(?:{unread.kinds})\b",
+        context=rf"""apiVersion"? *: *["']?(?:{unread.groups})/""",
+    )
+    yield LinkSignature(
+        what="the broker config",
+        help=RENDER,
+        kinds=("yaml", "json", "template"),
+        keywords=unread.keywords,
+        pattern=rf"""(?<![\w/.-])(?:{unread.configs})["']? *:\s""",
+        context=rf"{KIND}(?:ConfigMap|Secret|SealedSecret)\b|\A.*values",
+    )
+    context = rf"\A(?:{unread.configs})\."
+    yield LinkSignature(
+        what="the broker config",
+        help=RENDER,
+        kinds=("template",),
+        keywords=unread.keywords,
+        pattern=r"\S",
+        context=context,
+        is_fallback=True,
+    )
+
+
+def _charts(products: Products) -> Iterator[LinkSignature]:
+    def signature(key: str, charts: str, context: str) -> LinkSignature:
+        pattern = rf"""{key}: *["']?(?:[\w-]+/)?(?:{charts})["' ]*$"""
+        return LinkSignature(
+            what="the broker chart",
+            help=RENDER,
+            kinds=("yaml",),
+            keywords=keywords,
+            pattern=pattern,
+            context=context,
+            is_fallback=True,
+        )
+
+    keywords = tuple(chart.encode() for distribution in products.distributions for chart in distribution.charts)
+    rendered = products.kubernetes.charts
+    with_values = "|".join(chart.name for chart in products.kubernetes.values_charts) or "(?!)"
+    yield signature(r"\b(?:name|chart)", rendered, r"\AChart\.yaml$|^helmCharts:")
+    yield signature(r"\b(?:name|chart)", with_values, r"^helmCharts:")
+    yield signature(r"\bchart", f"{rendered}|{with_values}", r"\Ahelmfile")
+    # A client's release also names the broker, in `dependsOn` and in references to Secrets.
+    # The release's own name counts only if its document names no chart.
+    release_name = r"(?:(?<=^  )|(?<=^    ))(?!(?:.*\n(?!---)){1,40}? +chart: *[\w\"'.])"
+    key = rf"(?:(?:{release_name}|\bchartRef:\s+(?:kind: \w+\s+)?)name|\bchart)"
+    yield signature(key, f"{rendered}|{with_values}", r"^kind: HelmRelease")

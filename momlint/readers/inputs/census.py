@@ -10,23 +10,34 @@ These containers are not brokers:
   broker.
 - A container whose whole command is ``echo`` or ``true``. It is no client either.
 - A container that only sees a broker's configuration, because it shares a folder or ConfigMap with the real broker.
+
+Finds the brokers and clients that an invalid Compose file may change, such as ``compose.prod.yaml``.
+
+An override seldom repeats an image, so only the names of its services show which workloads it concerns.
 """
 
 from __future__ import annotations
 
+import os
+import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import partial
+from typing import Final
 
-from momlint.findings import Span
+from momlint.findings import Position, Span
 from momlint.findings.census import CensusEntry, WorkloadOutcome, WorkloadRole
 from momlint.model.units import Deployment, Package, remainder_of
 from momlint.readers.formats.model import EXCLUDE, NO_READER, Project, UnreadWorkload, real_place
+from momlint.readers.inputs.clients.reading import applications_of
 from momlint.readers.inputs.groups.candidates import CollectedBrokers
 from momlint.readers.inputs.reading.brokers import read_service
+from momlint.readers.inputs.reading.launchers import with_syntax_error
 from momlint.readers.products.identification import broker_distribution
 from momlint.readers.products.workloads import dialled_distribution
 from momlint.source.workspace import Workspace, attempt
+
+_KEY: Final = re.compile(r"""([ \t]+)["']?([\w.-]+)["']?[ \t]*:""")
 
 
 def without_remainders(deployments: Sequence[Deployment]) -> list[Deployment]:
@@ -53,8 +64,6 @@ def with_unread_workloads(
         unread[key] += _unread_in(project, running[key], configured, workspace)
     for package, project in collected.projects.items():
         if package.format == "compose" and project.problems and not project.services:
-            from momlint.readers.inputs.invalid_variants import overridden_workloads
-
             listed = unread[package.file, package.variant]
             names = {workload.name for workload in listed}
             overridden = overridden_workloads(project, collected.projects, workspace)
@@ -171,3 +180,37 @@ def _stopped_brokers(projects: Mapping[Package, Project]) -> Iterator[CensusEntr
                     reason="no variant of its project starts it",
                     product=distribution.title,
                 )
+
+
+def overridden_workloads(
+    invalid: Project, projects: Mapping[Package, Project], workspace: Workspace
+) -> Iterator[UnreadWorkload]:
+    """Yield the workloads of the Compose projects in its own or its parent folder that an `invalid` file names."""
+    spans = dict(_service_keys(invalid))
+    folder = os.path.dirname(invalid.file)
+    for package, project in projects.items():
+        if package.format != "compose" or os.path.dirname(project.file) not in (folder, os.path.dirname(folder)):
+            continue
+        for service in project.services:
+            name = service.replica_of or service.name
+            if name not in spans:
+                continue
+            distribution = broker_distribution(service)
+            if distribution or applications_of(package._replace(services=(service.name,)), project, workspace):
+                workload = UnreadWorkload(name, invalid.file, spans.pop(name), distribution, reason="")
+                yield with_syntax_error(workload, [invalid])
+
+
+def _service_keys(project: Project) -> Iterator[tuple[str, Span]]:
+    """Yield the keys below ``services`` that have the indentation of the first one."""
+    text = project.texts.get(project.file)
+    if text is None:
+        return
+    is_inside, indentation = False, ""
+    for number, line in enumerate(text.lines, 1):
+        if line[:1].isalpha():
+            is_inside = line.startswith("services")
+        elif is_inside and (key := _KEY.match(line)):
+            indentation = indentation or key[1]
+            if key[1] == indentation:
+                yield key[2], Span(Position(number, key.start(2) + 1), Position(number, key.end(2) + 1))

@@ -31,13 +31,20 @@ from momlint.model.units import Deployment, LooseFile, Package
 from momlint.readers.formats.containers import ApiRequest
 from momlint.readers.formats.filesystem import exists
 from momlint.readers.formats.model import Project
-from momlint.readers.inputs.addresses.cluster_aliases import with_aliases
-from momlint.readers.inputs.groups.idle_gaps import without_idle_gaps
+from momlint.readers.inputs.addresses.clusters import with_aliases
+from momlint.readers.inputs.groups.address_gaps import without_idle_gaps
 from momlint.readers.inputs.joining import ClusterNames, DeploymentPart, Visitor
 from momlint.readers.inputs.opened import OpenedDeployment
 from momlint.readers.inputs.packagings import known_products
-from momlint.readers.inputs.reading.brokers import BROKERS, PROJECTS, read_loose, read_projects, read_service
-from momlint.readers.inputs.reading.optional_fragments import has_optional_fragments, without_optional_fragments
+from momlint.readers.inputs.reading.brokers import (
+    BROKERS,
+    PROJECTS,
+    has_optional_fragments,
+    read_loose,
+    read_projects,
+    read_service,
+    without_optional_fragments,
+)
 from momlint.readers.products.registry import is_cluster_server
 from momlint.source import Source
 from momlint.source.continuation import continuation
@@ -145,7 +152,7 @@ def _read(
     brokers, idle_gaps = without_idle_gaps(deployment, brokers, projects)
     if not deployment.clients:
         return _Read(brokers, names, projects, idle_gaps)
-    from momlint.readers.inputs.clients.opening import read_clients
+    from momlint.readers.inputs.clients.reading import read_clients
 
     clients = read_clients(deployment.clients, workspace, dict(zip(deployment.packages, projects, strict=True)))
     return _Read(brokers, names, projects, idle_gaps, *clients)
@@ -268,7 +275,7 @@ def _packaged_brokers(
 
 def _project(package: Package, workspace: Workspace) -> Project:
     if package.setups:
-        from momlint.readers.inputs.provisioning.setups import with_setups
+        from momlint.readers.inputs.setups import with_setups
 
         read = partial(_project, workspace=workspace)
         return with_setups(read(package._replace(setups=())), package.setups, read, workspace.access(package.file))
@@ -378,7 +385,7 @@ def _packaging(deployment: Deployment, read: _Read, workspace: Workspace, index:
             texts[file] = Text("")
             problems.append(gap(TOP.span, phrase("link-not-followed"), help_, file=file))
             continue
-        from momlint.readers.formats.documents.unread import find_in_input
+        from momlint.readers.formats.documents import find_in_input
 
         data = as_utf8(workspace.access(file).read(file))
         texts[file] = decode(data)[0]

@@ -25,10 +25,15 @@ from momlint.readers.formats.kubernetes import KUSTOMIZATIONS
 from momlint.readers.formats.model import Project
 from momlint.readers.formats.registry import FORMATS
 from momlint.readers.inputs.addresses.alternatives import likeness
-from momlint.readers.inputs.addresses.cluster_aliases import cluster_aliases, with_aliases
-from momlint.readers.inputs.addresses.cluster_servers import dialled_servers, file_edges, resolve_clusters, used_slots
-from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint
-from momlint.readers.inputs.addresses.places import own_folder, site_parent
+from momlint.readers.inputs.addresses.clusters import (
+    cluster_aliases,
+    dialled_servers,
+    file_edges,
+    resolve_clusters,
+    used_slots,
+    with_aliases,
+)
+from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint, own_folder, site_parent
 from momlint.readers.inputs.addresses.resolving import AddressIndex
 from momlint.readers.inputs.census import (
     skipped_workload_names,
@@ -36,17 +41,21 @@ from momlint.readers.inputs.census import (
     without_remainders,
     workload_names,
 )
+from momlint.readers.inputs.groups.address_gaps import Dials
 from momlint.readers.inputs.groups.candidates import CollectedBrokers, DeploymentCandidate, collect
-from momlint.readers.inputs.groups.dials import Dials
-from momlint.readers.inputs.groups.edges import Peers, joined_slots, mirrored_slots, router_groups
-from momlint.readers.inputs.groups.leftovers import Leftovers
-from momlint.readers.inputs.groups.sibling_sites import with_shared_client_ids
+from momlint.readers.inputs.groups.edges import (
+    Peers,
+    joined_slots,
+    mirrored_slots,
+    router_groups,
+    with_shared_client_ids,
+)
+from momlint.readers.inputs.groups.unused_configs import Leftovers
 from momlint.readers.inputs.kinds import IGNORED, UNREAD, is_closed_link
 from momlint.readers.inputs.packagings import known_products
 from momlint.readers.inputs.paths.ends import may_restrict_paths
 from momlint.readers.inputs.reading.brokers import read_loose
-from momlint.readers.inputs.reading.outlines import BrokerOutline
-from momlint.readers.inputs.reading.sealing import with_clients_unsealed
+from momlint.readers.inputs.reading.outlines import BrokerOutline, with_clients_unsealed
 from momlint.readers.products.naming import COMMON_WORDS, host_names_of, stem_of, unique_names
 from momlint.readers.products.registry import LINKING_KINDS, PRODUCTS
 from momlint.source.workspace import TIMED_OUT, Workspace, attempt, enclosing_folders
@@ -144,8 +153,8 @@ def _grouped(
     cluster_peers = resolve_clusters(servers, endpoints, pipelines=True)
     if any(server.placement for server in servers):
         from momlint.readers.inputs.clients.mirrors import with_mirror_paths
-        from momlint.readers.inputs.paths.members import with_member_paths
-        from momlint.readers.inputs.paths.repository import Repository
+        from momlint.readers.inputs.paths.ends import Repository
+        from momlint.readers.inputs.paths.refining import with_member_paths
 
         repository = Repository([*collected.projects.values()], kinds, claims)
         cluster_peers = with_mirror_paths(with_member_paths(cluster_peers, servers, repository), servers, repository)
@@ -219,8 +228,8 @@ def _resolved(
     index = AddressIndex(endpoints, claims=collected.claims)
     has_neighbours = any(candidate.project and len(candidate.endpoints) > 1 for candidate in candidates)
     if has_neighbours or any(candidate.project and may_restrict_paths(candidate.project) for candidate in candidates):
+        from momlint.readers.inputs.paths.ends import Repository
         from momlint.readers.inputs.paths.refining import NetworkPaths
-        from momlint.readers.inputs.paths.repository import Repository
 
         index.with_path = NetworkPaths(
             endpoints, Repository([*collected.projects.values()], kinds, collected.claims)
@@ -457,7 +466,7 @@ def _former_names(endpoints: Sequence[BrokerEndpoint]) -> dict[str, str]:
 
 def _has_gaps(file: str, workspace: Workspace) -> bool:
     """Return whether a packaging file sets up links in a way that its reader does not cover."""
-    from momlint.readers.formats.documents.unread import find_in_input
+    from momlint.readers.formats.documents import find_in_input
 
     return attempt(lambda: find_in_input(file, workspace.access(file).read(file), known_products())) != []
 

@@ -1,10 +1,20 @@
-"""Finds the deployment that the ``deployment`` key of a topology file names."""
+"""Finds the deployment that the ``deployment`` key of a topology file names.
+
+Decides which of the deployments at a path a topology file describes.
+
+One environment often has a project for each product, such as ``kafka/prod`` and ``rabbitmq/prod``. No link joins them,
+so the search finds two deployments. A topology file that names brokers or clients of both describes them together.
+
+Finds the deployments into which a broken link has split the network of a topology file.
+
+No address joins these *pieces* any longer. Only the names in that file show that they belong together.
+"""
 
 from __future__ import annotations
 
 import os
-from collections import defaultdict
-from collections.abc import Sequence
+from collections import Counter, defaultdict
+from collections.abc import Collection, Sequence
 from functools import reduce
 
 from momlint.base.access import Refused
@@ -12,23 +22,28 @@ from momlint.base.components import connected
 from momlint.base.drives import relative_path
 from momlint.base.phrasing import listed, phrase
 from momlint.base.read_cache import Parsed, real_path
+from momlint.model.network.peers import Resolution
+from momlint.model.topology.design import servers_by_cluster
 from momlint.model.topology.files import directory, is_address, join
 from momlint.model.topology.includes import filled_documents
 from momlint.model.topology.load import LoadedTopology, Reject, section_place
+from momlint.model.topology.requirements.dividing import written_names
+from momlint.model.topology.validation.validate import ValidatedDocument
 from momlint.model.units import DeclaredHosts, DeployedClient, Deployment, DocumentRef, Package
 from momlint.readers.inputs.deployment import parts_of
-from momlint.readers.inputs.designed_pieces import named_pieces, with_pieces
 from momlint.readers.inputs.discovery.discover import discover
-from momlint.readers.inputs.environment import connects_to, container_ids, described_together, named_leftovers
 from momlint.readers.inputs.grouping import deployments_named, deployments_to_describe
+from momlint.readers.inputs.joining import DeploymentPart
 from momlint.readers.inputs.topology_files.description import documents_of, outlines_of, workspace_of
 from momlint.readers.inputs.topology_files.facts import (
+    broker_entries,
     declared_hosts,
     declared_name,
     hosts_for_clients,
     is_design,
     is_uncertain,
 )
+from momlint.readers.products.registry import is_cluster_server
 from momlint.source.workspace import Workspace
 
 _RELATIVE = "the path is relative to this file"
@@ -336,3 +351,173 @@ def _merged_clients(
             known = merged[package].get(client.id, client)
             merged[package][client.id] = known._replace(reaches=tuple(dict.fromkeys((*known.reaches, *client.reaches))))
     return tuple((package, tuple(by_id.values())) for package, by_id in merged.items())
+
+
+def described_together(
+    selected: Sequence[Deployment], documents: Sequence[ValidatedDocument], workspace: Workspace
+) -> list[Deployment]:
+    """Return the deployments that the documents describe as one, or nothing if the choice is ambiguous."""
+    with_brokers = [deployment for deployment in selected if deployment.loose or deployment.packages]
+    if len(selected) == 1 or (len(with_brokers) == 1 and with_brokers[0].has_only_servers):
+        return with_brokers or [*selected]
+    parts = {deployment.name: parts_of(deployment, workspace) for deployment in selected}
+    named = _named(parts, written_names(documents))
+    kept = [
+        deployment
+        for deployment in selected
+        if deployment.name in named or not (deployment.is_lone_script or deployment.is_leftover)
+    ]
+    if 0 < len(kept) < len(selected):
+        return described_together(kept, documents, workspace)
+    # A cluster that nothing links to takes part only if the documents name it.
+    chosen = [deployment for deployment in selected if deployment.name in named or not deployment.has_only_servers]
+    linking = [deployment.name for deployment in chosen if not deployment.has_only_servers]
+    if any(checked.model and checked.model.design for checked in documents):
+        # A missing link may split a designed network. Environments, unlike such pieces, repeat their broker names.
+        names = [{name for part in parts[deployment.name] for name in part.configured} for deployment in chosen]
+        if named and sum(map(len, names)) == len(set().union(*names)):
+            return chosen
+        # The file of a broker is read by itself once its service has lost the mount. The service is what runs.
+        projects = [number for number, deployment in enumerate(chosen) if deployment.packages]
+        if len(projects) == 1 and all(own <= names[projects[0]] for own in names):
+            return [chosen[projects[0]]]
+    if len(linking) > 1 and not named.issuperset(linking):
+        return []
+    # Two deployments of one family may be two environments, or may have lost the link between them.
+    families: Counter[str] = Counter()
+    for deployment in chosen:
+        families.update({broker.family.name for part in parts[deployment.name] for broker in part.brokers})
+    return chosen if all(count == 1 for count in families.values()) else []
+
+
+def named_leftovers(
+    leftovers: Sequence[Deployment],
+    described: Sequence[Deployment],
+    documents: Sequence[ValidatedDocument],
+    workspace: Workspace,
+) -> list[Deployment]:
+    """Return the leftovers that the documents name, and that dial a service of the `described` deployments.
+
+    Such a file may run on another machine, so the name of the service is only a similar one.
+    """
+    linked = [leftover for leftover in leftovers if any(connects_to(leftover, other) for other in described)]
+    if not linked:
+        return []
+    # A copy may have the name of its original.
+    written = written_names(documents)
+    written.difference_update(*(part.configured for other in described for part in parts_of(other, workspace)))
+    containers = {id_ for other in described for id_ in container_ids(other)}
+    named = []
+    for leftover in linked:
+        if any(not written.isdisjoint(part.configured) for part in parts_of(leftover, workspace)):
+            peers = dict(leftover.peers)
+            for key, resolution in leftover.peers:
+                if not containers.isdisjoint(resolution.targets):
+                    peers[key] = Resolution("similar", resolution.targets)
+            named.append(leftover._replace(peers=tuple(peers.items())))
+    return named
+
+
+def connects_to(leftover: Deployment, other: Deployment) -> bool:
+    """Return whether an address of a leftover leads to a container of another deployment."""
+    ids = container_ids(other)
+    return any(not ids.isdisjoint(resolution.targets) for _, resolution in leftover.peers)
+
+
+def container_ids(deployment: Deployment) -> set[str]:
+    """Return the ids of a deployment's packaged brokers."""
+    return {f"{package.file}#{service}" for package in deployment.packages for service in package.services}
+
+
+def _named(parts: dict[str, list[DeploymentPart]], written: set[str]) -> set[str]:
+    """Return the deployments with a broker, member or client that is `written`, and that no other deployment has."""
+    names = {deployment: written & {name for part in own for name in _names(part)} for deployment, own in parts.items()}
+    owners = Counter(name for own in names.values() for name in own)
+    return {deployment for deployment, own in names.items() if any(owners[name] == 1 for name in own)}
+
+
+def _names(part: DeploymentPart) -> set[str]:
+    members = (member.name for cluster in part.joined.clusters for member in cluster.members)
+    return {
+        *part.names,
+        *servers_by_cluster(part.joined.clusters),
+        *members,
+        *(hop.client for hop in part.joined.client_hops),
+    }
+
+
+def with_pieces(
+    described: Sequence[Deployment],
+    deployments: Sequence[Deployment],
+    documents: Sequence[ValidatedDocument],
+    workspace: Workspace,
+) -> list[Deployment]:
+    """Add the `deployments` that have the designed brokers which the `described` ones lack.
+
+    Another environment repeats the names of brokers. It is therefore no piece, and nothing is added if it may be one.
+    """
+    files = {file for deployment in described for file in deployment.main_files}
+    others = [other for other in deployments if files.isdisjoint(other.main_files) and not other.is_test_data]
+    # Without a designed link, the broker of another environment could pass for one that was removed.
+    has_links = any(checked.model and checked.model.links for checked in documents)
+    if not others or (described and not has_links):
+        return [*described]
+    designed = {name for _, name, entry in broker_entries(documents) if not (entry and entry.external)}
+    missing = designed.difference(*(_designed_in(deployment, designed, workspace) for deployment in described))
+    if not missing:
+        return [*described]
+    pieces = []
+    owners: Counter[str] = Counter()
+    for other in others:
+        names = _designed_in(other, designed, workspace)
+        if names and names <= missing:
+            pieces.append(other)
+            owners.update(names)
+    is_ambiguous = any(count > 1 for count in owners.values())
+    return [*described] if is_ambiguous else [*described, *pieces]
+
+
+def named_pieces(
+    deployments: Sequence[Deployment], documents: Sequence[ValidatedDocument], workspace: Workspace
+) -> list[Deployment]:
+    """Return the `deployments` if the requirements name a broker of each, and no name fits two of them.
+
+    The topology file then takes them for one network, so a missing link fails its routes.
+    """
+    written = written_names(documents)
+    owners: Counter[str] = Counter()
+    pieces = []
+    for deployment in deployments:
+        names = _designed_in(deployment, written, workspace)
+        if names:
+            pieces.append(deployment)
+            owners.update(names)
+        elif not deployment.has_only_servers:
+            return []
+    return pieces if len(pieces) > 1 and max(owners.values()) == 1 else []
+
+
+def _designed_in(deployment: Deployment, designed: Collection[str], workspace: Workspace) -> set[str]:
+    """Return the designed names that a deployment's brokers have, also with a prefix such as ``eu/`` for their folder.
+
+    A broker has that prefix only while a broker with the same name is in its deployment.
+    """
+    folders: dict[str, set[str]] = {}
+    for part in parts_of(deployment, workspace):
+        paths = {broker.id: f"{broker.id}/{broker.file}".replace("\\", "/") for broker in part.brokers}
+        for name, nodes in part.configured.items():
+            folders[name] = {folder for node in nodes for folder in paths.get(node.broker, "").split("/")}
+        for name, servers in servers_by_cluster(part.joined.clusters).items():
+            folders.setdefault(name, folders.get(servers[0], set()))
+        # A cluster has the alias of a mirror until another cluster with its own name is beside it.
+        for id_, name in part.joined.network.peers.names.items():
+            if is_cluster_server(part.joined.network.brokers[id_].kind):
+                folders.setdefault(name, {*paths[id_].split("/")})
+    names = set()
+    for name in designed:
+        steps = name.split("/")
+        for length in range(len(steps)):
+            own_folders = folders.get("/".join(steps[length:]))
+            if own_folders is not None and own_folders.issuperset(steps[:length]):
+                names.add(name)
+    return names

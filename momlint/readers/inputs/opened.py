@@ -30,7 +30,7 @@ class OpenedDeployment(Opened):
     undescribed: Callable[[], OpenedDeployment] | None = None
     #: Whether that supplement may have findings that this unit lacks.
     may_hide_findings: bool = False
-    #: The gaps that its brokers were checked without. See `momlint.readers.inputs.groups.idle_gaps`.
+    #: The gaps that its brokers were checked without. See `momlint.readers.inputs.groups.address_gaps`.
     idle_gaps: Sequence[Problem] = ()
     #: The gaps of its projects that hide no link. `momlint.deployments.relevance` decides whether they count.
     linkless_gaps: Sequence[Problem] = ()

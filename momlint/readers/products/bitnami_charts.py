@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import Final
 
+from momlint.readers.formats.filesystem import FixedValues
 from momlint.readers.formats.kubernetes.charts.values import ChartValues
 from momlint.readers.formats.kubernetes.charts.workloads import CHART_LABELS
 from momlint.readers.formats.kubernetes.model.mappings import build, merged, pick
@@ -14,7 +15,6 @@ from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, l
 from momlint.readers.formats.kubernetes.model.pod_sets import HOSTNAME, REQUIRED, Budget, PodSet
 from momlint.readers.formats.kubernetes.placement.budgets import generated_budget
 from momlint.readers.formats.kubernetes.placement.workload_sets import workload_set
-from momlint.readers.formats.storage import FixedValues
 from momlint.source.credentials import mark_written
 from momlint.source.values import Scalar, Table, rewritten, text_at
 

@@ -14,8 +14,7 @@ from typing import Final, NamedTuple
 from momlint.model.facts.stores import DataFolder, Location, StoreSetting
 from momlint.model.network.broker import BrokerView
 from momlint.readers.formats.containers import Container
-from momlint.readers.formats.filesystem import below, container_path
-from momlint.readers.formats.storage import Volume
+from momlint.readers.formats.filesystem import Volume, below, container_path
 from momlint.readers.products.container_files import may_change_files
 from momlint.source.template_variables import unknown_names
 

@@ -13,8 +13,7 @@ from typing import Final, NamedTuple
 from momlint.base.phrasing import phrase
 from momlint.model.network.hop_facts import Prerequisite
 from momlint.model.network.locations import TOP, At
-from momlint.readers.formats.commands import commands_of, is_harmless, program_of
-from momlint.readers.formats.containers import Container
+from momlint.readers.formats.containers import Container, commands_of, is_harmless, program_of
 from momlint.readers.formats.filesystem import Mount
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.config_loading import config_mount, is_predictable, loaded_config, unloaded_config

@@ -7,8 +7,7 @@ import re
 from collections.abc import Callable, Iterable, Iterator
 
 from momlint.base.read_cache import once_per_run
-from momlint.readers.formats.commands import commands_of
-from momlint.readers.formats.containers import Container, WorkloadKind
+from momlint.readers.formats.containers import Container, WorkloadKind, commands_of
 from momlint.readers.formats.distributions import Distribution
 from momlint.readers.formats.filesystem import ContainerFiles, ContainerPaths
 from momlint.readers.formats.model import Service

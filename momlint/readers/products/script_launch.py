@@ -12,8 +12,7 @@ from typing import Final, NamedTuple
 
 from momlint.base.phrasing import phrase
 from momlint.model.network.model import Node
-from momlint.readers.formats.commands import commands_of
-from momlint.readers.formats.containers import Container
+from momlint.readers.formats.containers import Container, commands_of
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.distributions import DISTRIBUTIONS

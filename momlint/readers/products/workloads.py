@@ -16,8 +16,7 @@ from typing import Final
 from momlint.base.hosts import is_loopback
 from momlint.model.network.addresses import Address, read_address
 from momlint.model.network.locations import At
-from momlint.readers.formats.commands import commands_of, is_harmless, program_of
-from momlint.readers.formats.containers import Container, WorkloadKind
+from momlint.readers.formats.containers import Container, WorkloadKind, commands_of, is_harmless, program_of
 from momlint.readers.formats.distributions import APPLICATION, Distribution, Distributions
 from momlint.readers.formats.model import Service
 from momlint.readers.products.distributions import DISTRIBUTIONS

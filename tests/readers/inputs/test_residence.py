@@ -11,7 +11,7 @@ import pytest
 from momlint.base import spreading
 from momlint.checking import pipeline
 from momlint.readers.formats.terraform import tree
-from momlint.readers.inputs.reading import residence, steps
+from momlint.readers.inputs.reading import steps
 from momlint.readers.products.aws.packaging.members import StackMember
 from tests.readers.products.aws.joined_stacks import BY_NAME, IMPORT, MANAGED, PROVIDERS, consumer
 from tests.support.repositories import mosquitto, run, write
@@ -71,10 +71,10 @@ def without_collector():
 
 @pytest.mark.usefixtures("without_collector")
 @pytest.mark.parametrize(("name", "text"), [("main.tf", ROOT), ("template.yaml", TEMPLATE)], ids=["tf", "cfn"])
-@pytest.mark.parametrize(("weight", "expected"), [(7_000, 2), (residence.MAX_FIRST_WEIGHT, 6)])
+@pytest.mark.parametrize(("weight", "expected"), [(7_000, 2), (steps.MAX_FIRST_WEIGHT, 6)])
 def test_only_the_first_projects_stay_in_memory(monkeypatch, name, text, weight, expected):
     write_teams(name, text, teams=6)
-    monkeypatch.setattr(residence, "MAX_FIRST_WEIGHT", weight)
+    monkeypatch.setattr(steps, "MAX_FIRST_WEIGHT", weight)
     members, trees, seen = track(monkeypatch, StackMember), track(monkeypatch, tree.HclTree), []
     lint_unit = pipeline.lint_unit
     monkeypatch.setattr(
@@ -107,9 +107,9 @@ def test_the_report_is_that_of_a_run_which_keeps_everything(monkeypatch, mode):
     assert json.loads(expected[0][1])["findings"]
     assert 'format("https://' in expected[1][1]
     assert PASSWORD not in expected[1][1]
-    monkeypatch.setattr(residence, "MAX_FIRST_WEIGHT", 0)
+    monkeypatch.setattr(steps, "MAX_FIRST_WEIGHT", 0)
     if mode == "released":
-        monkeypatch.setattr(residence, "MAX_WEIGHT", 0)
+        monkeypatch.setattr(steps, "MAX_WEIGHT", 0)
     elif mode == "unpackable":
         monkeypatch.setattr(steps, "_pack", lambda _: None)
     elif mode == "workers":

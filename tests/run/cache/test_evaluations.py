@@ -136,9 +136,7 @@ def test_a_quoted_string_is_restored_without_words_of_the_sources(texts, value):
     assert not [part for part in parts for text in texts if isinstance(part, str) and part in text]
 
 
-@pytest.mark.parametrize(
-    "label", ["pathlib:Path", "momlint.readers.formats.filesystem:Access", "momlint.source.values:join"]
-)
+@pytest.mark.parametrize("label", ["pathlib:Path", "momlint.base.access:Access", "momlint.source.values:join"])
 def test_a_snapshot_names_only_the_listed_classes(label):
     with pytest.raises(MALFORMED, match=label):
         restored([("dict",), (label, 0)], [], QuotedSources([]))

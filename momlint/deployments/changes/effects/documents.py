@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from momlint.deployments.changes.effects.records import FieldValue, RevisionSpan, Supplier
-from momlint.readers.formats.guards import digest
+from momlint.readers.formats.conditions import digest
 from momlint.readers.formats.model import Project, real_place
 from momlint.readers.products.managed import ManagedField, as_bytes, field_of
 from momlint.source.decoding import Text, decode

@@ -23,8 +23,8 @@ from momlint.model.network.broker import Broker
 from momlint.model.network.hop_facts import Connection
 from momlint.model.network.network import Network
 from momlint.model.network.outcomes import ConditionOutcome, LinkTo, Outcomes, Subject
+from momlint.readers.checks.hops.access import login_outcome
 from momlint.readers.checks.hops.connecting import connect_outcome, unreachable_outcomes
-from momlint.readers.checks.hops.logging_in import login_outcome
 from momlint.readers.checks.hops.remote import Remote, Remotes
 from momlint.readers.checks.hops.starting import start_outcomes
 
@@ -37,7 +37,7 @@ def judge(network: Network) -> Outcomes:
         for subject, outcome in _broker_outcomes(broker, remotes):
             outcomes[subject].append(outcome)
     if any(network.all_links()):
-        from momlint.readers.checks.hops.sizes import size_outcomes
+        from momlint.readers.checks.hops.message_sizes import size_outcomes
 
         for subject, outcome in size_outcomes(network):
             outcomes[subject].append(outcome)
@@ -56,11 +56,11 @@ def _broker_outcomes(broker: Broker, remotes: Remotes) -> Iterator[tuple[Subject
     """Yield the outcomes of one broker, each with its subject: the broker, or one of its links or addresses."""
     yield from start_outcomes(broker, remotes.peers)
     if broker.logins:
-        from momlint.readers.checks.hops.permitting import permission_outcomes
+        from momlint.readers.checks.hops.access import permission_outcomes
 
         yield from permission_outcomes(broker, remotes)
     if broker.shares_nodes:
-        from momlint.readers.checks.hops.link_sessions import session_outcomes
+        from momlint.readers.checks.hops.sessions import session_outcomes
 
         yield from session_outcomes(broker, remotes)
     for connection in broker.connections:
@@ -87,7 +87,7 @@ def _broker_outcomes(broker: Broker, remotes: Remotes) -> Iterator[tuple[Subject
 
 def _connection_outcomes(broker: Broker, connection: Connection, remote: Remote) -> list[ConditionOutcome]:
     """Check a connection. Only its first broken condition is reported, because it hides the later ones."""
-    from momlint.readers.checks.hops.features import feature_outcomes
+    from momlint.readers.checks.hops.connecting import feature_outcomes
 
     if remote.broker is None:
         return unreachable_outcomes(broker, connection, remote)

@@ -16,8 +16,8 @@ from momlint.model.network.model import Listener
 from momlint.model.network.outcomes import ConditionOutcome
 from momlint.model.network.users import UNKNOWN_CREDENTIALS, Credentials
 from momlint.readers.checks.certainty import doubted
+from momlint.readers.checks.hops.access import login_outcome
 from momlint.readers.checks.hops.connecting import connect_outcome, unreachable_outcomes
-from momlint.readers.checks.hops.logging_in import login_outcome
 from momlint.readers.checks.hops.remote import Remote
 
 _CONDITIONS: Final = (Condition.CONNECT, Condition.LOGIN)

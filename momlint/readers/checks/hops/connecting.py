@@ -1,4 +1,7 @@
-"""Checks `Condition.CONNECT`: the network path, the port, the listener's interface, the protocol and TLS."""
+"""Checks `Condition.CONNECT`: the network path, the port, the listener's interface, the protocol and TLS.
+
+Checks what a connection needs from the broker that it reaches, such as a plugin or a protocol version.
+"""
 
 from __future__ import annotations
 
@@ -224,3 +227,23 @@ def _unshown(broker: Broker, connection: Connection, address: Address, remote: R
     if not (are_containers and is_internal(address.host)):
         ends = "the two brokers" if remote.party == "link" else "the client and the broker"
         yield Unshown.NETWORK, f"the input does not show the network between {ends}"
+
+
+def feature_outcomes(broker: Broker, connection: Connection, remote: Remote) -> Iterator[ConditionOutcome]:
+    """Yield an outcome for each need that the known broker `remote` may not meet."""
+    assert remote.broker is not None
+    for need in connection.needs:
+        feature = remote.listener.features.get(need.name) if remote.listener else None
+        feature = feature or remote.broker.features.get(need.name)
+        if feature is None or feature.is_offered is None:
+            reason = f"the input does not show whether `{remote.name}` offers {need.name}"
+            yield ConditionOutcome(need.condition, Standing.ASSUMED, reason)
+        elif not feature.is_offered:
+            yield refusal(
+                broker,
+                at=need.at or connection.at,
+                remote=remote,
+                condition=need.condition,
+                wording=need.wording,
+                cause=feature.at,
+            )

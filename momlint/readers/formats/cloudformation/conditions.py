@@ -1,6 +1,6 @@
 """Converts the conditions of a template to guards, so that unknown ones can be compared.
 
-A guard is the condition under which a resource or a value exists (see `momlint.readers.formats.guards`).
+A guard is the condition under which a resource or a value exists (see `momlint.readers.formats.conditions`).
 """
 
 from __future__ import annotations
@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from functools import reduce
 
-from momlint.readers.formats.guards import Guard, both, digest, either, equals, opposite
+from momlint.readers.formats.conditions import Guard, both, digest, either, equals, opposite
 from momlint.readers.formats.strings import LocatedString
 from momlint.source.values import Scalar, Table, Value
 

@@ -1,7 +1,7 @@
 """Evaluates CloudFormation's parameters, conditions and intrinsic functions.
 
 A value that is unknown before deployment becomes a placeholder, such as ``${Stage}``. A guard is the condition under
-which a resource or a value exists (see `momlint.readers.formats.guards`). Throughout the module, `at` is the text in
+which a resource or a value exists (see `momlint.readers.formats.conditions`). Throughout the module, `at` is the text in
 the template where a result or an error is located.
 """
 
@@ -18,8 +18,8 @@ from momlint.base.phrasing import phrase
 from momlint.readers.formats.allow_lists import allow_lists
 from momlint.readers.formats.cloudformation.conditions import StackConditions
 from momlint.readers.formats.cloudformation.sam import with_sam_sections
+from momlint.readers.formats.conditions import Guard, both, implies, is_possible, opposite
 from momlint.readers.formats.exchange import ExchangeKey, Provided, ValueExchange
-from momlint.readers.formats.guards import Guard, both, implies, is_possible, opposite
 from momlint.readers.formats.known_products import Products
 from momlint.readers.formats.resources import Attribute, Attributes, Resource, text_of
 from momlint.readers.formats.strings import (

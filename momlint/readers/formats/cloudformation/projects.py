@@ -27,10 +27,10 @@ from momlint.readers.formats.cloudformation.unlisted import unlisted
 from momlint.readers.formats.ecs import has_broker_image
 from momlint.readers.formats.filesystem import open_source
 from momlint.readers.formats.known_products import Products
-from momlint.readers.formats.leftovers import leftovers
 from momlint.readers.formats.model import Project
 from momlint.readers.formats.packaging import Adapter
 from momlint.readers.formats.resource_sets import ResourceSet
+from momlint.readers.formats.unread import leftovers
 from momlint.source.collector import collector_paused
 from momlint.source.values import Invalid, PackagingFile, Scalar, walk
 

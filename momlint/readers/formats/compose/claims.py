@@ -9,9 +9,9 @@ from collections.abc import Iterator, Sequence
 
 from momlint.base.hosts import is_loopback
 from momlint.readers.formats.allow_lists import allow_lists
-from momlint.readers.formats.claims import MACHINE, AddressClaim, hosts_in
 from momlint.readers.formats.compose.loading import ComposeModel
 from momlint.readers.formats.model import Service
+from momlint.readers.formats.reachability import MACHINE, AddressClaim, hosts_in
 from momlint.source.values import walk
 
 

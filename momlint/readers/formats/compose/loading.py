@@ -8,6 +8,7 @@ from collections.abc import Mapping, Sequence
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
+from momlint.readers.formats.allow_lists import unlisted_keys
 from momlint.readers.formats.compose.env_files import read_env
 from momlint.readers.formats.compose.interpolation import assigned, interpolate
 from momlint.readers.formats.compose.merging import merge, normalise
@@ -16,7 +17,6 @@ from momlint.readers.formats.compose.sources import Sources
 from momlint.readers.formats.compose.starts import ComposeCommand
 from momlint.readers.formats.filesystem import exists
 from momlint.readers.formats.guesses import Guess
-from momlint.readers.formats.unlisted import unlisted_keys
 from momlint.source.decoding import Text
 from momlint.source.value_parsing import parse
 from momlint.source.values import Invalid, PackagingFile, Scalar, Table, folder_of, join, rewritten, table_of

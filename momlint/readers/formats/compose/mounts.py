@@ -6,12 +6,12 @@ import posixpath
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
+from momlint.readers.formats.allow_lists import unlisted_keys
 from momlint.readers.formats.compose.checkout import in_checkout
 from momlint.readers.formats.compose.loading import ComposeModel
 from momlint.readers.formats.compose.networks import service_named
 from momlint.readers.formats.compose.sources import unset
 from momlint.readers.formats.filesystem import Mount, below, container_path, host_mount
-from momlint.readers.formats.unlisted import unlisted_keys
 from momlint.source.values import Scalar, Table
 
 

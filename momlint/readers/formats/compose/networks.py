@@ -8,11 +8,11 @@ from collections.abc import Sequence
 from momlint.base.hosts import ANY_HOST
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
+from momlint.readers.formats.allow_lists import unlisted_keys
 from momlint.readers.formats.compose.loading import ComposeModel
 from momlint.readers.formats.compose.sources import unset
 from momlint.readers.formats.model import Service
 from momlint.readers.formats.reachability import NetworkMembership
-from momlint.readers.formats.unlisted import unlisted_keys
 from momlint.source.gaps import Aspect, limited_to
 from momlint.source.values import Scalar, Table
 

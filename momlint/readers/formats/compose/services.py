@@ -7,6 +7,7 @@ from collections.abc import Iterator
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
+from momlint.readers.formats.allow_lists import unlisted_keys
 from momlint.readers.formats.compose.env_files import read_env
 from momlint.readers.formats.compose.images import BuiltImage, build_image
 from momlint.readers.formats.compose.loading import ComposeModel
@@ -17,7 +18,6 @@ from momlint.readers.formats.containers import Container
 from momlint.readers.formats.filesystem import ContainerFiles, ContainerPaths
 from momlint.readers.formats.known_products import Products
 from momlint.readers.formats.model import Service, ServiceDefinition
-from momlint.readers.formats.unlisted import unlisted_keys
 from momlint.source.origin import Origin
 from momlint.source.values import Scalar, Table
 

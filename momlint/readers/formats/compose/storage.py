@@ -8,8 +8,7 @@ from collections import Counter
 
 from momlint.readers.formats.compose.loading import ComposeModel
 from momlint.readers.formats.compose.networks import service_named
-from momlint.readers.formats.filesystem import container_path
-from momlint.readers.formats.storage import Volume, is_host_name_stable, is_host_path_lasting
+from momlint.readers.formats.filesystem import Volume, container_path, is_host_name_stable, is_host_path_lasting
 from momlint.source.origin import Sourced
 from momlint.source.values import YAML_BOOLEANS, Scalar, Table
 

@@ -14,9 +14,9 @@ from momlint.readers.formats.filesystem import open_source
 from momlint.readers.formats.known_products import Products
 from momlint.readers.formats.kubernetes.discovery.unread_workloads import Cause, holds_address, invalid
 from momlint.readers.formats.kubernetes.parsing.relevance import IMAGE, distribution_of
-from momlint.readers.formats.leftovers import leftovers
 from momlint.readers.formats.model import Project, UnreadWorkload
 from momlint.readers.formats.resources import REFERENCE
+from momlint.readers.formats.unread import leftovers
 from momlint.source.json_values import parse_json
 from momlint.source.values import Invalid, PackagingFile, Scalar, Table
 

@@ -6,8 +6,7 @@ from typing import Final
 
 from momlint.readers.formats.containers import Container
 from momlint.readers.formats.ecs.resources import tables
-from momlint.readers.formats.filesystem import container_path
-from momlint.readers.formats.storage import Volume
+from momlint.readers.formats.filesystem import Volume, container_path
 from momlint.source.values import Scalar, Table, text_at
 
 #: The network file systems. A volume on an instance is lost if the next task runs on another one.

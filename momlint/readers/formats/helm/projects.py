@@ -36,8 +36,8 @@ from momlint.readers.formats.kubernetes.discovery.unread_workloads import Cause
 from momlint.readers.formats.kubernetes.parsing.relevance import RELEASES
 from momlint.readers.formats.kubernetes.parsing.screening import may_describe_workload
 from momlint.readers.formats.kubernetes.rendering.programs import Renderer
-from momlint.readers.formats.leftovers import leftovers
 from momlint.readers.formats.model import Project, UnreadWorkload
+from momlint.readers.formats.unread import leftovers
 from momlint.source.gaps import Effect, with_effect
 from momlint.source.values import Invalid, Scalar, Table, join, walk
 from momlint.source.workspace import RenderSettings

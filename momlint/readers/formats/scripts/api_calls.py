@@ -14,7 +14,6 @@ from dataclasses import dataclass, field
 from momlint.base.hosts import is_loopback
 from momlint.base.loading import load
 from momlint.base.phrasing import phrase
-from momlint.readers.formats.request_bodies import plain_value
 from momlint.readers.formats.scripts import http_calls
 from momlint.readers.formats.scripts.certainty import open_guards, selects_subcommand, shared_subcommand, undecided
 from momlint.readers.formats.scripts.history import TOOL, History
@@ -22,7 +21,7 @@ from momlint.readers.formats.scripts.shell.disk import REMOTE
 from momlint.readers.formats.scripts.shell.parameters import ARGUMENT
 from momlint.readers.formats.scripts.shell.state import ProgramCall, Shell
 from momlint.readers.formats.scripts.shell.strings import Str
-from momlint.readers.formats.setups import Setup
+from momlint.readers.formats.setups import Setup, plain_value
 from momlint.source.values import Scalar
 
 #: The number of characters that all calls of a script may read from files. Further files count as unknown.

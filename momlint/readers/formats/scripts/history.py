@@ -8,7 +8,7 @@ from functools import cached_property
 from typing import Protocol
 
 from momlint.base.loading import load
-from momlint.readers.formats.commands import is_harmless
+from momlint.readers.formats.containers import is_harmless
 from momlint.readers.formats.scripts.shell.state import ProgramCall, Shell
 from momlint.source.values import Scalar
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 
-from momlint.readers.formats.commands import is_harmless
+from momlint.readers.formats.containers import is_harmless
 from momlint.readers.formats.known_products import Products
 from momlint.readers.formats.model import Service
 from momlint.readers.formats.scripts.certainty import open_guards, undecided

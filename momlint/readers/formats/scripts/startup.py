@@ -15,8 +15,8 @@ from itertools import zip_longest
 from momlint.base.loading import load
 from momlint.findings import Problem
 from momlint.readers.formats import unread
-from momlint.readers.formats.commands import is_harmless
 from momlint.readers.formats.compose.dockerfile import is_dockerfile
+from momlint.readers.formats.containers import is_harmless
 from momlint.readers.formats.filesystem import ContainerFiles
 from momlint.readers.formats.known_products import Products
 from momlint.readers.formats.model import Project, Service

@@ -5,10 +5,9 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
-from momlint.readers.formats.filesystem import container_path
+from momlint.readers.formats.filesystem import Volume, container_path, is_host_name_stable, is_host_path_lasting
 from momlint.readers.formats.scripts.shell.options import CommandOptions
 from momlint.readers.formats.scripts.shell.strings import Str
-from momlint.readers.formats.storage import Volume, is_host_name_stable, is_host_path_lasting
 
 
 def volumes_of(options: CommandOptions) -> list[Volume] | None:

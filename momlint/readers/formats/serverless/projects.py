@@ -14,12 +14,12 @@ from momlint.readers.formats.cloudformation.projects import read_template
 from momlint.readers.formats.exchange import ExchangeKey
 from momlint.readers.formats.filesystem import open_source
 from momlint.readers.formats.known_products import Products
-from momlint.readers.formats.leftovers import leftovers
 from momlint.readers.formats.model import Project
 from momlint.readers.formats.serverless import EVENT_NAMES, LINK_WORDS, PROGRAMS
 from momlint.readers.formats.serverless.gaps import PACKAGE_HELP
 from momlint.readers.formats.serverless.templates import ServerlessService
 from momlint.readers.formats.serverless.variables import ServiceVariables, symbol_name
+from momlint.readers.formats.unread import leftovers
 from momlint.source.collector import collector_paused
 from momlint.source.gaps import Effect, gap
 from momlint.source.values import Invalid, PackagingFile, Scalar, mapping_of, text_at

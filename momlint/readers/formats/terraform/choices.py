@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
-from momlint.readers.formats.guards import Guard, both, either, equals, implies, is_possible, opposite
+from momlint.readers.formats.conditions import Guard, both, either, equals, implies, is_possible, opposite
 from momlint.readers.formats.strings import LocatedString
 from momlint.readers.formats.terraform.values import (
     GuardedEntry,

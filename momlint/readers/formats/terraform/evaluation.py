@@ -18,8 +18,8 @@ from typing import Any
 
 from momlint.base.phrasing import phrase
 from momlint.readers.formats.allow_lists import allow_lists
+from momlint.readers.formats.conditions import Guard, both, either, implies, is_possible, opposite
 from momlint.readers.formats.filesystem import exists
-from momlint.readers.formats.guards import Guard, both, either, implies, is_possible, opposite
 from momlint.readers.formats.known_products import Products
 from momlint.readers.formats.strings import LocatedString, concatenate
 from momlint.readers.formats.terraform.choices import (

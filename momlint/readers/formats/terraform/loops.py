@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
 from momlint.base.phrasing import phrase
-from momlint.readers.formats.guards import both, is_possible
+from momlint.readers.formats.conditions import both, is_possible
 from momlint.readers.formats.terraform.choices import collection, entries_of, guard_of
 from momlint.readers.formats.terraform.premises import ExpressionEvaluator
 from momlint.readers.formats.terraform.tree import Expression

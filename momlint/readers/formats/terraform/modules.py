@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 
 from momlint.base.phrasing import phrase
 from momlint.readers.formats.allow_lists import allow_lists
-from momlint.readers.formats.guards import equals
+from momlint.readers.formats.conditions import equals
 from momlint.readers.formats.terraform.blocks import HclBlock
 from momlint.readers.formats.terraform.bodies import Body, OnceCache, ReferencePrefix
 from momlint.readers.formats.terraform.constraints import conform

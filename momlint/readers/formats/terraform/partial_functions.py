@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 from typing import Any
 
-from momlint.readers.formats.guards import Guard, both, either, equals, opposite
+from momlint.readers.formats.conditions import Guard, both, either, equals, opposite
 from momlint.readers.formats.strings import LocatedString
 from momlint.readers.formats.terraform.choices import (
     MAX_ALTERNATIVES,

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, NamedTuple, Protocol, Self
 
-from momlint.readers.formats.guards import Guard
+from momlint.readers.formats.conditions import Guard
 from momlint.readers.formats.terraform.tree import Expression
 
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any
 
-from momlint.readers.formats.guards import both, is_possible, opposite
+from momlint.readers.formats.conditions import both, is_possible, opposite
 from momlint.readers.formats.terraform.blocks import HclBlock
 from momlint.readers.formats.terraform.bodies import INSTANCE_STEPS, Body
 from momlint.readers.formats.terraform.choices import (

@@ -9,8 +9,8 @@ from typing import Any, Protocol
 
 from momlint.base.loading import load
 from momlint.findings import Problem
+from momlint.readers.formats.conditions import Guard, opposite
 from momlint.readers.formats.config_services import symbolic_host
-from momlint.readers.formats.guards import Guard, opposite
 from momlint.readers.formats.resources import Attribute, Attributes, Resource
 from momlint.readers.formats.strings import Encoded, LocatedString, derived, encoding_of, placeholder, unknown_value
 from momlint.readers.formats.terraform.blocks import HclBlock

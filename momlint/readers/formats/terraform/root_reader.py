@@ -18,7 +18,6 @@ from momlint.base.phrasing import phrase
 from momlint.base.search import reachable
 from momlint.findings import Problem
 from momlint.readers.formats.allow_lists import resource_lists
-from momlint.readers.formats.leftovers import leftovers
 from momlint.readers.formats.model import Project
 from momlint.readers.formats.packaging import Adapter, Provider
 from momlint.readers.formats.resource_sets import ResourceSet
@@ -38,6 +37,7 @@ from momlint.readers.formats.terraform.roots import keywords_of
 from momlint.readers.formats.terraform.states import exchange_of
 from momlint.readers.formats.terraform.terragrunt_files import UNIT
 from momlint.readers.formats.terraform.variables import ModuleEnvironment, read_values
+from momlint.readers.formats.unread import leftovers
 from momlint.source.values import Invalid, Scalar
 
 #: A resource that may hold rendered text.

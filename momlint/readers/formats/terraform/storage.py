@@ -5,8 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from momlint.readers.formats.containers import Container
-from momlint.readers.formats.filesystem import container_path
-from momlint.readers.formats.storage import Volume, is_host_path_lasting
+from momlint.readers.formats.filesystem import Volume, container_path, is_host_path_lasting
 from momlint.readers.formats.terraform.bodies import Body
 from momlint.readers.formats.terraform.host_names import pods_that_mount
 from momlint.readers.formats.terraform.resources import ResourceInstance

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from momlint.base.phrasing import phrase
-from momlint.readers.formats.guards import either
+from momlint.readers.formats.conditions import either
 from momlint.readers.formats.strings import LocatedString
 from momlint.readers.formats.terraform.choices import cases_in, choice, collection, element_at, name_in, selected
 from momlint.readers.formats.terraform.partial_functions import matching

@@ -17,7 +17,7 @@ from itertools import count
 from typing import Any, NamedTuple
 
 from momlint.base.phrasing import phrase
-from momlint.readers.formats.guards import Guard, digest
+from momlint.readers.formats.conditions import Guard, digest
 from momlint.readers.formats.strings import LocatedString, inserted, placeholder
 from momlint.source.values import YAML_BOOLEANS, Invalid, Scalar, Table, Value
 

@@ -13,9 +13,9 @@ from collections.abc import Iterable, Iterator, Mapping
 from functools import cached_property
 
 from momlint.base.hosts import NODE_PORTS, is_private
-from momlint.readers.formats.claims import MACHINE, AddressClaim, patterns_for
 from momlint.readers.formats.kubernetes import BUILT_IN, document_ranges, known_kind, without_blobs
 from momlint.readers.formats.model import Project
+from momlint.readers.formats.reachability import MACHINE, AddressClaim, patterns_for
 from momlint.readers.formats.terraform import MODULE_SUFFIXES
 from momlint.readers.inputs.packagings import known_products
 from momlint.source.decoding import Text, decode

@@ -15,13 +15,27 @@ from momlint.base.environments import are_apart
 from momlint.base.hosts import CLUSTER_NETWORK, DEFAULT_NAMESPACE, DOCKER_HOST, is_loopback, is_private, service_of
 from momlint.model.network.peers import EXTERNAL, Resolution
 from momlint.model.units import DeclaredHosts
-from momlint.readers.inputs.addresses.broker_choice import ids_of
 from momlint.readers.inputs.addresses.claims import Claims
-from momlint.readers.inputs.addresses.dials import Answer, Dial
-from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint, ClientEnd, NetworkEnd, workload_of
-from momlint.readers.inputs.addresses.host_keys import first_label, keys_of
-from momlint.readers.inputs.addresses.places import fitting, place_of
-from momlint.readers.inputs.addresses.searching import HostKind, Match, Search, resolution_of, unaliased
+from momlint.readers.inputs.addresses.endpoints import (
+    Answer,
+    BrokerEndpoint,
+    ClientEnd,
+    Dial,
+    NetworkEnd,
+    fitting,
+    place_of,
+    workload_of,
+)
+from momlint.readers.inputs.addresses.searching import (
+    HostKind,
+    Match,
+    Search,
+    first_label,
+    ids_of,
+    keys_of,
+    resolution_of,
+    unaliased,
+)
 
 _INFRASTRUCTURE = frozenset(("deploy", "deployment", "infra", "infrastructure", "k8s", "kubernetes", "manifests"))
 

@@ -1,24 +1,39 @@
-"""Describes the two ends of a connection: where each runs, and under which names."""
+"""Defines the question that the resolver gets, and its answer.
+
+Describes the two ends of a connection: where each runs, and under which names.
+
+Describes where a project is in the repository, and matches a client to the brokers of its environment.
+
+The words in a path name the environment. For example, a client in ``apps/prod`` uses the broker in ``brokers/prod``,
+not the one in ``brokers/dev``.
+"""
 
 from __future__ import annotations
 
+import enum
+import os
 from collections import defaultdict
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
+from typing import Generic, NamedTuple, TypeVar
 
+from momlint.base.environments import environments_in
 from momlint.base.hosts import CLUSTER_NETWORK
 from momlint.base.phrasing import reason_of
+from momlint.base.read_cache import once_per_run
+from momlint.base.spelling import WORD
 from momlint.model.network.addresses import Address
 from momlint.model.network.applications import Application
 from momlint.model.network.broker import Broker
+from momlint.model.network.peers import Resolution
 from momlint.model.units import Package
 from momlint.readers.formats.model import Project, Service
 from momlint.readers.formats.reachability import Placement
-from momlint.readers.inputs.addresses.places import ProjectLocation
 from momlint.readers.inputs.reading.outlines import BrokerOutline, outline_of
-from momlint.readers.products.naming import host_names_of
+from momlint.readers.products.naming import host_names_of, stem_of
 from momlint.source.gaps import Aspect, Extent, Gap
+from momlint.source.workspace import enclosing_folders
 
 
 @dataclass(eq=False)
@@ -126,6 +141,40 @@ class NetworkEnd:
         return frozenset(name.partition("/")[2] for name in self.placement.networks if name != CLUSTER_NETWORK)
 
 
+Source_co = TypeVar("Source_co", bound=NetworkEnd, covariant=True)
+
+
+class Purpose(enum.Enum):
+    """Why a connection is opened."""
+
+    LINK = enum.auto()
+    CLIENT = enum.auto()
+    SETUP = enum.auto()
+
+
+class Dial(NamedTuple, Generic[Source_co]):
+    """A connection that `source` opens. Only a client states a `protocol`: a link has that of its broker."""
+
+    source: Source_co
+    address: Address
+    purpose: Purpose
+    protocol: str = ""
+    #: Whether the address is in a broker's settings, and not in those of an application.
+    is_learnt: bool = False
+
+
+class Answer(NamedTuple):
+    """What a dial leads to. `host` is the host name after all aliases.
+
+    For a set-up, `ends` are the services at the address. For a client, they are brokers of one project: those at the
+    address, or those that it may mean if the resolution has no targets.
+    """
+
+    resolution: Resolution
+    host: str
+    ends: Sequence[NetworkEnd] = ()
+
+
 @dataclass(eq=False, kw_only=True)
 class BrokerEndpoint(NetworkEnd):
     """A broker that can connect to others and be connected to."""
@@ -169,6 +218,24 @@ class BrokerEndpoint(NetworkEnd):
         """Return whether `port` is a listener, or is published and leads to one."""
         published = self.placement.published if self.placement is not None else {}
         return self.listens(port) or (port is not None and port in published and self.listens(published[port]))
+
+
+class ProjectLocation(NamedTuple):
+    """One variant of a project. `folders` enclose its main file, nearest first. `words` are in its path and variant."""
+
+    file: str
+    variant: str
+    folders: tuple[str, ...]
+    words: frozenset[str]
+    environments: frozenset[str]
+
+    def is_nested_with(self, other: ProjectLocation) -> bool:
+        """Return whether the folder of one project contains the other project."""
+        return self.folders[0] in other.folders or other.folders[0] in self.folders
+
+    def shared_depth(self, file: str) -> int:
+        """Count the folders that enclose both the project and a file."""
+        return len({*self.folders}.intersection(enclosing_folders(file)))
 
 
 @dataclass(eq=False, kw_only=True)
@@ -226,3 +293,50 @@ def names_on_networks(placement: Placement) -> frozenset[tuple[str, str]]:
 def endpoint_of(broker: Broker) -> BrokerEndpoint:
     """Create the endpoint for a broker whose deployment is already known, so that folders do not matter."""
     return BrokerEndpoint(broker=outline_of(broker), slot=broker.id, file_names=host_names_of(broker.file))
+
+
+@once_per_run
+def place_of(file: str, variant: str, root: str) -> ProjectLocation:
+    """Return the place of a project. Only the part of its path below `root` names an environment."""
+    words = frozenset(WORD.findall(f"{os.path.splitext(os.path.relpath(file, root))[0]} {variant}".lower()))
+    # The usual name of a Compose file does not name an environment.
+    if "compose" in words:
+        words -= {"docker"}
+    return ProjectLocation(file, variant, enclosing_folders(file), words, environments_in(words))
+
+
+def own_folder(file: str) -> str | None:
+    """Return the absolute path of the folder that a broker is named after, or None if its file names it."""
+    name = stem_of(file)
+    return next((folder for folder in enclosing_folders(file) if os.path.basename(folder) == name), None)
+
+
+def site_parent(file: str) -> str:
+    """Return the absolute path of the folder that holds a standalone broker's file, or its `own_folder`."""
+    return os.path.dirname(own_folder(file) or os.path.abspath(file))
+
+
+def fitting(client: ProjectLocation, rivals: Sequence[ProjectLocation]) -> list[ProjectLocation]:
+    """Choose among the projects that have the same address. The result is empty if the choice would be a guess."""
+    if len(rivals) == 1:
+        return [*rivals]
+    common = frozenset.intersection(*(rival.words for rival in rivals))
+    distinctive = {rival: rival.words - common for rival in rivals}
+    environments = {rival: environments_in(words) for rival, words in distinctive.items()}
+    # A rival matches if the client's path has its distinctive words, or names its environments.
+    scores = {}
+    for rival, words in distinctive.items():
+        shares_environment = bool(environments[rival]) and environments[rival] <= client.environments
+        if words and (words <= client.words or shares_environment):
+            scores[rival] = len(words & client.words) + len(environments[rival])
+    if scores:
+        best = max(scores.values())
+        chosen = [rival for rival, score in scores.items() if score == best]
+        return chosen if len({rival.file for rival in chosen}) == 1 else []
+    # No rival is meant for the client's environment, so only a generic one fits.
+    if client.environments - environments_in(common):
+        return [rival for rival, words in distinctive.items() if not words][:1]
+    # A client without variants runs in each environment.
+    are_variants = len({rival.file for rival in rivals}) == 1
+    are_environments = len({*environments.values()} - {frozenset()}) == len(rivals)
+    return [*rivals] if not client.variant and (are_variants or are_environments) else []

@@ -25,43 +25,37 @@ from momlint.base.hosts import (
     service_of,
 )
 from momlint.model.network.peers import EXTERNAL, Resolution
-from momlint.readers.formats.claims import MACHINE, AddressClaim
+from momlint.readers.formats.reachability import MACHINE, AddressClaim
 from momlint.readers.inputs.addresses.alternatives import companions
-from momlint.readers.inputs.addresses.broker_choice import (
-    decide,
-    environment_words,
-    has_only_similar_name,
-    ids_of,
-    is_unpublished_container,
-    replicas_of,
-    run_together,
-    same_environment,
-    series,
-    through_published,
-    through_service,
-)
 from momlint.readers.inputs.addresses.claims import Claims
-from momlint.readers.inputs.addresses.dials import Answer, Dial
-from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint
-from momlint.readers.inputs.addresses.host_keys import (
-    first_label,
-    is_self,
-    is_variant_of,
-    keys_of,
-    names_of,
-    similar_keys_of,
-    weak_keys,
-    word_runs,
-)
-from momlint.readers.inputs.addresses.places import site_parent
+from momlint.readers.inputs.addresses.endpoints import Answer, BrokerEndpoint, Dial, site_parent
 from momlint.readers.inputs.addresses.searching import (
     MAX_ALIASES,
     PRIVATE,
     HostKind,
     Match,
     Search,
+    choose_broker,
+    environment_words,
+    first_label,
+    has_only_similar_name,
+    ids_of,
+    is_self,
+    is_unpublished_container,
+    is_variant_of,
+    keys_of,
+    names_of,
+    replicas_of,
     resolution_of,
+    run_together,
+    same_environment,
+    series,
+    similar_keys_of,
+    through_published,
+    through_service,
     unaliased,
+    weak_keys,
+    word_runs,
 )
 
 Link: TypeAlias = Dial[BrokerEndpoint]
@@ -262,7 +256,7 @@ class LinkSearch(Search[BrokerEndpoint, BrokerEndpoint]):
         any_port = ("declared", host, None) if port else ("declared", host)
         for key in (("declared", host, port), any_port):
             if candidates := self._nearest(dial, [key]):
-                return decide(candidates, lambda _: True)
+                return choose_broker(candidates, lambda _: True)
         if address.unknown:
             return PRIVATE
 
@@ -338,7 +332,7 @@ class LinkSearch(Search[BrokerEndpoint, BrokerEndpoint]):
             return Resolution("ambiguous", ids_of(ends)) if len({end.slot for end in ends}) > 1 else None
         ends = [end for end in ends if end.slot == source.slot] or same_environment(source, ends)
         ends = self._nearest(dial, [key], ends.__contains__) or ends
-        return decide(ends, lambda _: True) if ends else None
+        return choose_broker(ends, lambda _: True) if ends else None
 
     def _in_other_namespace(self, dial: Link, namespaces: frozenset[str], host: str) -> list[BrokerEndpoint]:
         """Return the pods that a cluster address would reach if it named their namespace."""

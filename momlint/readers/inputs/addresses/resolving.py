@@ -2,6 +2,10 @@
 
 `searching` has the exact rules, which are the same for all three. The search for each `Purpose` decides which ends run
 with the source, and what an unknown host means. `momlint.readers.inputs.paths` then checks the network path.
+
+Finds the services at the network address of a set-up script.
+
+The brokers are not read yet, because a set-up is part of their configuration. Any service may therefore be the target.
 """
 
 from __future__ import annotations
@@ -10,13 +14,12 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from momlint.model.network.peers import PeerKey, Resolution
+from momlint.model.network.peers import EXTERNAL, PeerKey, Resolution
 from momlint.model.units import DeclaredHosts
 from momlint.readers.inputs.addresses.claims import Claims
-from momlint.readers.inputs.addresses.dials import Answer, Dial, Purpose
-from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint, NetworkEnd
+from momlint.readers.inputs.addresses.endpoints import Answer, BrokerEndpoint, Dial, NetworkEnd, Purpose
 from momlint.readers.inputs.addresses.link_search import LinkSearch
-from momlint.readers.inputs.addresses.searching import Search
+from momlint.readers.inputs.addresses.searching import HostKind, Search, placement_keys, unaliased
 
 
 @dataclass
@@ -57,8 +60,6 @@ class AddressIndex:
         if purpose is Purpose.LINK:
             return LinkSearch(self.brokers, self.declared, self.claims)
         if purpose is Purpose.SETUP:
-            from momlint.readers.inputs.addresses.setup_search import SetupSearch
-
             return SetupSearch(self.services)
         from momlint.readers.inputs.addresses.client_search import ClientSearch
 
@@ -70,3 +71,30 @@ def resolve_among(endpoints: Sequence[BrokerEndpoint], declared: Sequence[str] =
     """Resolve all addresses of brokers that run together. `declared` names further brokers without files."""
     index = AddressIndex(endpoints, declared)
     return {key: resolution for endpoint in endpoints for key, resolution in index.peers(endpoint).items()}
+
+
+class SetupSearch(Search[NetworkEnd, NetworkEnd]):
+    """A script in a container reaches its own project. Any other script may run beside each project."""
+
+    def __init__(self, services: Sequence[NetworkEnd]) -> None:
+        super().__init__()
+        for service in services:
+            self._add(service, placement_keys(service, [None]))
+
+    def answers(self, dial: Dial[NetworkEnd]) -> list[Answer]:
+        """Return one answer with all services at the address."""
+        kind, host, ends = self._match(dial, unaliased(dial.source, dial.address.host))
+        if kind is HostKind.UNKNOWN and dial.source.placement is None:
+            ends = self._nearest(dial, [("service", host)])
+        return [Answer(Resolution("service") if ends else EXTERNAL, host, ends)]
+
+    def _folders(self, dial: Dial[NetworkEnd], wanted: Sequence[str]) -> Sequence[str]:
+        source = dial.source
+        return wanted or (source.folders[:1] if source.placement else source.folders[-1:])
+
+    def _choose(self, dial: Dial[NetworkEnd], ends: list[NetworkEnd]) -> list[NetworkEnd]:
+        return [end for end in ends if dial.source.placement is None or end.home is dial.source.home]
+
+    def _on_machine(self, dial: Dial[NetworkEnd]) -> list[NetworkEnd]:
+        port = dial.address.port
+        return self._nearest(dial, [("port", port) if port else ("stack", "host", None)])

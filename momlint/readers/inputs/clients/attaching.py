@@ -2,41 +2,58 @@
 
 `with_clients` resolves the addresses of every client, groups the answers by the broker's project, and adds them to each
 deployment that contains that project. Every client gets an entry in the census, also if it reaches no broker.
+
+Collects what the reader of applications needs from outside a project: the nearest brokers, and the modules.
 """
 
 from __future__ import annotations
 
 import os
+import re
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import cache
+from typing import Final
 
-from momlint.base.hosts import CLUSTER_NETWORK
+from momlint.base.hosts import CLUSTER_NETWORK, server_name
 from momlint.findings.census import CensusEntry
+from momlint.model.facts.clients import CLIENT_PROTOCOLS, NearbyBroker, Surroundings
 from momlint.model.units import DeclaredHosts, DeployedClient, Deployment, Package, remainder_of
+from momlint.readers.formats.compose.build_index import module_files
+from momlint.readers.formats.filesystem import ContainerFiles, root_of
 from momlint.readers.formats.kubernetes import KUSTOMIZATIONS
 from momlint.readers.formats.model import Project, Service
-from momlint.readers.formats.reachability import Placement
+from momlint.readers.formats.reachability import Creator, Placement
 from momlint.readers.inputs.addresses.endpoints import (
     BrokerEndpoint,
     ClientEnd,
     NetworkEnd,
     RunningProject,
+    place_of,
     workload_of,
 )
-from momlint.readers.inputs.addresses.places import place_of
 from momlint.readers.inputs.addresses.resolving import AddressIndex
-from momlint.readers.inputs.clients.outcomes import ELSEWHERE, NOT_STARTED, entry_of
-from momlint.readers.inputs.clients.reaches import Reach, advertised_by, advertised_reaches, reaches_of
+from momlint.readers.inputs.clients.addresses import (
+    ELSEWHERE,
+    NOT_STARTED,
+    Reach,
+    advertised_by,
+    advertised_reaches,
+    entry_of,
+    reaches_of,
+)
 from momlint.readers.inputs.clients.reading import applications_of, client_projects, containers_of
-from momlint.readers.inputs.clients.surroundings import Neighbourhoods
 from momlint.readers.inputs.groups.candidates import CollectedBrokers, DeploymentCandidate
+from momlint.readers.inputs.paths.ends import Repository
 from momlint.readers.inputs.paths.refining import NetworkPaths
-from momlint.readers.inputs.paths.repository import Repository
 from momlint.readers.products.identification import broker_distribution
 from momlint.source.workspace import Workspace
 
 _Reaches = dict[ClientEnd, list[Reach]]
+
+#: A port in a broker's own settings, as in ``JMX_PORT 9101``, ``agent.jar=7071`` or ``0.0.0.0:8081``.
+_PORT: Final = re.compile(r"(?i)(?:port\W{1,4}|jar=|:|-m |http\W{1,4})([0-9]{2,5})\b")
 
 
 def with_clients(
@@ -87,7 +104,7 @@ def _stopped_broker_remainders(reaches: _Reaches, repository: Repository) -> Ite
     pods = (client for client in reaches if client.is_in_kubernetes)
     unanswered = [(pod, host) for pod in pods for host in _unanswered_hosts(reaches[pod])]
     if unanswered and any(project.stopped for project in repository.projects):
-        from momlint.readers.inputs.paths.stopped_brokers import stopped_broker_faults
+        from momlint.readers.inputs.paths.kubernetes import stopped_broker_faults
 
         for fault in stopped_broker_faults(unanswered, repository):
             assert fault.file is not None
@@ -239,4 +256,68 @@ def _files(project: Project, clients: Iterable[ClientEnd]) -> Iterator[str]:
 def _deployed(client: ClientEnd, reaches: Sequence[Reach]) -> DeployedClient:
     return DeployedClient(
         client.application.owner.id, tuple((reach.session, reach.key, reach.resolution) for reach in reaches)
+    )
+
+
+class Neighbourhoods:
+    """The brokers of a run, by their projects and their folders."""
+
+    def __init__(self, brokers: Sequence[BrokerEndpoint]) -> None:
+        self._at: dict[str, list[BrokerEndpoint]] = defaultdict(list)
+        for broker in brokers:
+            own_protocol = next(iter(broker.broker.family.client_protocols), "")
+            if own_protocol in CLIENT_PROTOCOLS and not broker.broker.shares_nodes:
+                for place in (broker.slot, *broker.folders):
+                    self._at[place].append(broker)
+        self._described = cache(self._describe)
+
+    def of(self, project: Project, folders: Sequence[str]) -> Surroundings:
+        """Return the surroundings of a project. `folders` enclose it, nearest first."""
+        # The manifests of one cluster are often several projects.
+        is_cluster = any(service.pod for service in project.services)
+        places = folders if is_cluster else (project.file, *folders)
+        place = next(filter(self._at.__contains__, places), None)
+        files = next((service.files for service in project.services if isinstance(service.files, ContainerFiles)), None)
+        if place is None or files is None:
+            return Surroundings()
+        return Surroundings(self._described(place), module_files(root_of(project.file, files.access)))
+
+    def _describe(self, place: str) -> tuple[NearbyBroker, ...]:
+        return tuple(sorted({_nearby(broker) for broker in self._at[place] if broker.packaged}))
+
+
+def _nearby(endpoint: BrokerEndpoint) -> NearbyBroker:
+    broker, placement, service = endpoint.packaged, endpoint.placement, endpoint.service
+    assert broker is not None
+    protocols = tuple(known for name in broker.family.client_protocols for known in CLIENT_PROTOCOLS if known == name)
+    ports = {
+        listener.port: protocol
+        for listener in broker.listeners
+        for protocol in protocols
+        if CLIENT_PROTOCOLS[protocol].service in listener.services or (not listener.services and len(protocols) == 1)
+    }
+    other_ports = set(endpoint.ports)
+    if placement:
+        forwarded = {port: target for targets in placement.ports.values() for port, target in targets.items()}
+        ports |= {port: ports[target] for port, target in forwarded.items() if target is not None and target in ports}
+        other_ports.update(forwarded, placement.published.values())
+    services = {host for host in placement.ports if "." not in host} if placement else set()
+    if not services and service and service.pod and service.pod.creator is not Creator.WORKLOAD:
+        services.add(service.container.service.value)  # An operator names the Service for clients after its resource.
+    is_alone = False
+    if service:
+        container = service.container
+        texts = [f"{name} {value.value}" for name, value in container.environment.items()]
+        texts += (word.value for word in container.command)
+        texts += (text.text for name, text in broker.texts if name != container.service.file)
+        other_ports.update(map(int, _PORT.findall(" ".join(texts))))
+        has_sidecar = endpoint.home is not None and service.name in endpoint.home.with_sidecars
+        is_alone = container.platform in ("docker", "kubernetes") and not service.shares_network and not has_sidecar
+    return NearbyBroker(
+        hosts=tuple(sorted(set(map(server_name, endpoint.service_names)) - {"localhost"})),
+        protocols=tuple(protocol for protocol in protocols if protocol == protocols[0] or protocol in ports.values()),
+        ports=tuple(sorted(ports.items())),
+        other_ports=tuple(sorted(other_ports)),
+        is_alone=is_alone,
+        services=tuple(sorted(services)),
     )

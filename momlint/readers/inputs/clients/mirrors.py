@@ -17,14 +17,19 @@ from momlint.model.network.addresses import read_address
 from momlint.model.network.applications import Application, LinkSession, as_client, link_sessions
 from momlint.model.network.locations import TOP
 from momlint.model.network.peers import PeerKey, Resolution
-from momlint.readers.inputs.addresses.cluster_servers import ClusterPeers, session_peers
-from momlint.readers.inputs.addresses.dials import Dial, Purpose
-from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint, ClientEnd, NetworkEnd, runs_in_container
+from momlint.readers.inputs.addresses.clusters import ClusterPeers, session_peers
+from momlint.readers.inputs.addresses.endpoints import (
+    BrokerEndpoint,
+    ClientEnd,
+    Dial,
+    NetworkEnd,
+    Purpose,
+    runs_in_container,
+)
 from momlint.readers.inputs.addresses.resolving import AddressIndex
-from momlint.readers.inputs.clients.reaches import Reach, advertised_by, advertised_reaches, reaches_of
-from momlint.readers.inputs.paths.ends import client_end, misses_name
+from momlint.readers.inputs.clients.addresses import Reach, advertised_by, advertised_reaches, reaches_of
+from momlint.readers.inputs.paths.ends import Repository, client_end, misses_name
 from momlint.readers.inputs.paths.refining import NetworkPaths
-from momlint.readers.inputs.paths.repository import Repository
 from momlint.source.workspace import Workspace
 
 

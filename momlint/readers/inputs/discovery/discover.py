@@ -2,6 +2,10 @@
 
 A named file is always checked, and a folder is searched. A missing path and a folder without inputs are failures, so
 that a typo never looks like a clean result.
+
+Finds the broker configuration that ``.gitignore`` files hide, so that it is never skipped silently.
+
+Finds the topology files that include a *fragment*, which is a file that is no topology on its own.
 """
 
 from __future__ import annotations
@@ -11,17 +15,17 @@ import os
 import re
 import stat
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from itertools import islice
+from typing import Final
 
-from momlint.base.access import MAX_MEGABYTES, MEGABYTE, Access, read_start, reason
+from momlint.base.access import MAX_MEGABYTES, MEGABYTE, Access, read_start, reason, work_tree_of
 from momlint.base.loading import load
 from momlint.base.phrasing import Phrase, listed, phrase
 from momlint.base.progress import counting
 from momlint.base.read_cache import keep_content, real_path
 from momlint.base.recording import note_ruled_out, note_search, was_ruled_out
 from momlint.base.tracing import StepTrace, note_queries
-from momlint.readers.inputs.discovery.ignored import HOW_TO_CHECK, ignored_configs
-from momlint.readers.inputs.discovery.includers import Includers
-from momlint.readers.inputs.discovery.walking import FolderWalk, slashed
+from momlint.readers.inputs.discovery.walking import FolderWalk, is_broker_file, slashed
 from momlint.readers.inputs.kinds import (
     IGNORED,
     TOPOLOGY,
@@ -48,6 +52,16 @@ _NOTHING_FOUND = (
 _MAY_BE_NATIVE = "momlint.readers.products.registry:may_be_native"
 _MAX_INCLUDES = 10
 _BATCH_BYTES = 500_000
+
+HOW_TO_CHECK: Final = "pass the files as arguments, or set `respect-gitignore = false`"
+
+#: Build output can be huge. These limit the entries listed and the files opened per ignored folder.
+MAX_ENTRIES, MAX_FILES = 500, 50
+
+_VERSION = re.compile(rb"""\bmomlint["']?\s*:\s*["']?\d""")
+#: A top-level key of YAML, or any key of JSON, that makes a file complete.
+_MAIN_SECTION = re.compile(rb"""(?m)(?:^|["'])(?:brokers|deployment|include|pubsub|sites)["']?\s*:""")
+_SUFFIXES = (".yaml", ".yml", ".json")
 
 
 class DiscoveredFiles:
@@ -333,3 +347,84 @@ def _read_ahead(entries: Iterable[os.DirEntry[str]], most: int) -> Iterator[tupl
 
 def _is_glob(path: str) -> bool:
     return any(sign in path for sign in "*?[")
+
+
+def ignored_configs(entries: Sequence[os.DirEntry[str]], excluded: Callable[[str], bool]) -> Iterator[str]:
+    """Yield the configuration and topology files among ignored entries and near the top of ignored folders."""
+    from momlint.readers.products.registry import may_be_native
+
+    for entry in entries:
+        files = FolderWalk(excluded).files(entry.path, MAX_ENTRIES) if entry.is_dir(follow_symlinks=False) else [entry]
+        candidates = (file for file in files if may_be_native(file.name) or has_topology_name(file.name))
+        for file in islice(candidates, MAX_FILES):
+            if has_topology_name(file.name) or is_broker_file(file):
+                yield slashed(file.path)
+
+
+class Includers:
+    """Searches the folder of a fragment and its parents, up to `root`.
+
+    Without a root, the search ends at the top of the Git work tree, or else at the current folder.
+    """
+
+    def __init__(self, root: str | None, max_bytes: int, is_excluded: Callable[[str], bool]) -> None:
+        self._root = root
+        self._max_bytes = max_bytes
+        self._is_excluded = is_excluded
+        self._by_folder: dict[str, dict[str, list[str]]] = {}
+
+    def of(self, file: str) -> list[str]:
+        """Return the nearest topologies that include a file, or none if the file is no fragment."""
+        if not file.lower().endswith(_SUFFIXES):
+            return []
+        data = self._read(file)
+        if not data or _is_topology(data):
+            return []
+        folder = os.path.dirname(file) or os.curdir
+        top = Access.of(file, self._root or work_tree_of(folder) or os.curdir)
+        while top.has(folder):
+            if includers := self._in_folder(folder).get(real_path(file)):
+                return includers
+            parent = os.path.normpath(os.path.join(folder, os.pardir))
+            if real_path(parent) == real_path(folder):
+                break
+            folder = parent
+        return []
+
+    def _in_folder(self, folder: str) -> dict[str, list[str]]:
+        """Return the topologies of a folder, by the real path of each file that they include."""
+        if folder not in self._by_folder:
+            includers = self._by_folder[folder] = {}
+            names = []
+            with contextlib.suppress(OSError):  # The fragment is then checked alone, which reports an error.
+                names = sorted(os.listdir(folder))
+            for name in names:
+                file = os.path.normpath(os.path.join(folder, name)).replace(os.sep, "/")
+                if name.lower().endswith(_SUFFIXES) and not self._is_excluded(file):
+                    for included in set(self._included_by(file)):
+                        includers.setdefault(included, []).append(file)
+        return self._by_folder[folder]
+
+    def _included_by(self, file: str) -> Iterator[str]:
+        data = self._read(file)
+        if b"include" not in data or not _is_topology(data):
+            return
+        # Imported late, because the search for inputs needs no parser otherwise.
+        from momlint.model.topology.load import read_without_tables
+        from momlint.source.readers import read_any
+
+        for loader in read_without_tables(read_any(data, file), self._access(file)):
+            yield from loader.included
+
+    def _access(self, file: str) -> Access:
+        return Access.of(file, self._root, self._max_bytes)
+
+    def _read(self, file: str) -> bytes:
+        try:
+            return self._access(file).read(file)
+        except OSError:
+            return b""  # The check of a named file reports the error.
+
+
+def _is_topology(data: bytes) -> bool:
+    return bool(_VERSION.search(data) and _MAIN_SECTION.search(data))

@@ -28,12 +28,17 @@ from momlint.readers.inputs.addresses.claims import Claims
 from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint, RunningProject, names_on_networks
 from momlint.readers.inputs.addresses.resolving import AddressIndex
 from momlint.readers.inputs.kinds import LAUNCHER, TOPOLOGY, UNREAD
-from momlint.readers.inputs.reading.brokers import BROKERS, read_service
-from momlint.readers.inputs.reading.outlines import BrokerOutline, outline_of, read_outline, read_outlines
+from momlint.readers.inputs.reading.brokers import BROKERS, Mounted, mounted_configs, read_service, unloaded_links
+from momlint.readers.inputs.reading.outlines import (
+    BrokerOutline,
+    Seal,
+    SealedProject,
+    outline_of,
+    read_outline,
+    read_outlines,
+)
 from momlint.readers.inputs.reading.packages import read_packages
-from momlint.readers.inputs.reading.scoped_reading import check_scopes
-from momlint.readers.inputs.reading.sealing import Seal, SealedProject
-from momlint.readers.inputs.reading.unloaded import Mounted, mounted_configs, unloaded_links
+from momlint.readers.inputs.reading.scoped_variables import check_scopes
 from momlint.readers.products.distributions import DISTRIBUTIONS
 from momlint.readers.products.naming import host_names_of, split_variant, stem_of
 from momlint.readers.products.registry import LINKING_KINDS, PRODUCTS, is_cluster_server
@@ -93,7 +98,7 @@ def collect(kinds: Mapping[str, str], claimed: Collection[str], workspace: Works
     covered: set[str] = set()
     has_project = not all(candidate.has_only_servers for candidate in packaged)
     if documents and (has_project or not {TOPOLOGY, *LINKING_KINDS}.isdisjoint(kinds.values())):
-        from momlint.readers.inputs.provisioning.setup_documents import instructions
+        from momlint.readers.inputs.setup_documents import instructions
 
         endpoints = [endpoint for candidate in packaged for endpoint in candidate.endpoints]
         found = instructions(documents, readable, endpoints, workspace)
@@ -208,11 +213,9 @@ def _configured(projects: dict[Package, Project], workspace: Workspace) -> dict[
     """Attach each set-up to its broker. Omit the projects that only configure the brokers of other projects."""
     if not any(project.setups for project in projects.values()):
         return projects
-    from momlint.readers.inputs.provisioning.setup_orders import orders
-    from momlint.readers.inputs.provisioning.setup_targets import attachments
-    from momlint.readers.inputs.provisioning.setups import with_setups
+    from momlint.readers.inputs.setups import setup_attachments, setup_orders, with_setups
 
-    attached = attachments(projects, workspace)
+    attached = setup_attachments(projects, workspace)
     used = {
         attachment.source
         for own_attachments in attached.values()
@@ -223,7 +226,7 @@ def _configured(projects: dict[Package, Project], workspace: Workspace) -> dict[
     for package, project in projects.items():
         if own_attachments := attached.get(package):
             access = workspace.access(package.file)
-            for name, order in orders(own_attachments, projects).items():
+            for name, order in setup_orders(own_attachments, projects).items():
                 variant = replace(project, variant="+".join(filter(None, (project.variant, name))))
                 source = package._replace(setups=tuple(order))
                 configured[source] = with_setups(variant, order, projects.__getitem__, access)

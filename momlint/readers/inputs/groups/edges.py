@@ -1,6 +1,16 @@
-"""Finds the pairs of projects and standalone files that belong to the same deployment.
+"""Finds the sites that use one client id and login at one public host.
+
+Such sites are separate deployments, so no check sees two of them. Two brokers are *siblings* if the paths of their
+folders differ in one name, as ``leeds/mqtt`` and ``york/mqtt`` do, and name the same environments. A copy or a sample
+is no site.
+
+Finds the pairs of projects and standalone files that belong to the same deployment.
 
 Each project or file is identified by its *slot*. The pairs are the edges of a graph, whose components are deployments.
+
+Joins standalone brokers that find each other by discovery, such as multicast, instead of by address.
+
+A *slot* identifies a broker's file. A *segment* is a set of brokers that share a discovery group.
 """
 
 from __future__ import annotations
@@ -8,22 +18,76 @@ from __future__ import annotations
 import os
 import re
 from collections import defaultdict
-from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Container, Hashable, Iterable, Iterator, Mapping, Sequence
 from itertools import pairwise
+from typing import Final
 
 from momlint.base.components import connected
-from momlint.base.hosts import is_loopback, local_network_of
-from momlint.base.labels import VARIANT_WORDS
+from momlint.base.environments import environments_in
+from momlint.base.hosts import is_loopback, is_public, local_network_of
+from momlint.base.labels import ARCHIVE_WORDS, VARIANT_WORDS
 from momlint.model.network.peers import PeerKey, Resolution
-from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint
-from momlint.readers.inputs.addresses.places import own_folder, place_of, site_parent
-from momlint.readers.inputs.groups.discovery_edges import discovery_edges
+from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint, own_folder, place_of, site_parent
+from momlint.readers.inputs.reading.outlines import BrokerOutline, ClientIdentity
+from momlint.readers.products.discovery import segments
 from momlint.readers.products.naming import stem_of
 from momlint.source.workspace import Workspace
+
+#: A path with such a word holds a sample, a release, or the step of a tutorial.
+_SAMPLE: Final = re.compile(r"(?:example|sample|demo|template|tutorial|doc)s?|(?:v|step|lesson)\d+|0\d")
 
 Peers = Mapping[BrokerEndpoint, Mapping[PeerKey, Resolution]]
 #: Brokers that dial more private hosts than these are the sites of a fleet, and each has a peer of its own.
 _MAX_MUTUAL_HOSTS = 8
+
+
+def with_shared_client_ids(peers: Peers, workspace: Workspace) -> Peers:
+    """Record in each resolution the client ids that a sibling site uses at the same public host."""
+    users: dict[ClientIdentity, list[BrokerEndpoint]] = defaultdict(list)
+    for source, resolutions in peers.items():
+        for identity in source.broker.identities:
+            if resolutions[source.broker.id, identity.host, identity.port].kind == "external":
+                users[identity].append(source)
+    marked = dict(peers)
+    for identity, sources in users.items():
+        if len(sources) < 2 or not is_public(identity.host):
+            continue
+        for source, sibling in _with_siblings(sources, workspace).items():
+            key = source.broker.id, identity.host, identity.port
+            shared = (*marked[source][key].shared_ids, (identity.client_id, sibling.broker.file))
+            marked[source] = {**marked[source], key: marked[source][key]._replace(shared_ids=shared)}
+    return marked
+
+
+def _with_siblings(sources: list[BrokerEndpoint], workspace: Workspace) -> dict[BrokerEndpoint, BrokerEndpoint]:
+    """Return one sibling for each of the brokers that has any."""
+    groups: dict[Hashable, list[BrokerEndpoint]] = defaultdict(list)
+    for source in sources:
+        for pattern in _patterns(source, workspace):
+            groups[pattern].append(source)
+    siblings = {}
+    for group in groups.values():
+        # Identical files are copies, so one stands for all.
+        originals = {source.broker.digest: source for source in group}.values()
+        for source in group:
+            for other in originals:
+                if other.broker.digest != source.broker.digest and other.folders != source.folders:
+                    siblings[source] = other
+                    break
+    return siblings
+
+
+def _patterns(source: BrokerEndpoint, workspace: Workspace) -> Iterator[Hashable]:
+    """Yield a key for each folder in the path of a site. Its siblings that differ in that folder have the same key."""
+    top = workspace.searched_folder(source.slot) or os.curdir
+    words = re.findall(r"[^\W_]+", f"{os.path.relpath(source.slot, top)} {source.variant}".lower())
+    if not ARCHIVE_WORDS.isdisjoint(words) or any(map(_SAMPLE.fullmatch, words)):
+        return
+    # The usual name of a Compose file does not name an environment.
+    environments = environments_in(words) - {"docker"}
+    names = source.folders[0].split(os.sep)
+    for position in range(len(names)):
+        yield environments, *names[:position], None, *names[position + 1 :]
 
 
 def joined_slots(peers: Peers, workspace: Workspace) -> list[tuple[str, str]]:
@@ -258,3 +322,20 @@ def _flows(endpoint: BrokerEndpoint) -> set[tuple[frozenset[str], frozenset[str]
     """Return the hosts of the local and the remote cluster of each of a replicator's routes."""
     hosts = {node.key: node.hosts for node in endpoint.broker.nodes}
     return {(hosts[local], hosts[remote]) for local, remote in endpoint.broker.flows}
+
+
+def discovery_edges(endpoints: Iterable[BrokerEndpoint]) -> Iterator[tuple[str, str]]:
+    """Yield the pairs of slots whose brokers share a discovery group."""
+    loose = [endpoint for endpoint in endpoints if endpoint.placement is None and endpoint.broker.settings is not None]
+    for kind in sorted({endpoint.broker.kind for endpoint in loose}):
+        brokers = {endpoint.slot: endpoint.broker for endpoint in loose if endpoint.broker.kind == kind}
+        slots = {broker.id: slot for slot, broker in brokers.items()}
+        for members in _distinct_segments([*brokers.values()]):
+            yield from pairwise(slots[broker.id] for broker in members)
+
+
+def _distinct_segments(brokers: Sequence[BrokerOutline]) -> Iterator[list[BrokerOutline]]:
+    """Yield the segments, except those whose files all have the same name and content. Such files are copies."""
+    for members in segments(brokers):
+        if len({(stem_of(broker.file), broker.digest) for broker in members}) > 1:
+            yield members

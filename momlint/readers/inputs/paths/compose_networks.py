@@ -11,9 +11,8 @@ from momlint.model.network.hop_facts import NetworkPath
 from momlint.model.network.peers import Resolution
 from momlint.readers.checks.certainty import UNREAD_COMPOSE_SERVICE
 from momlint.readers.formats.model import Project
-from momlint.readers.inputs.groups.idle_gaps import may_answer
-from momlint.readers.inputs.paths.ends import PackagedBroker, PackagedEnd, broken_connection
-from momlint.readers.inputs.paths.repository import Repository
+from momlint.readers.inputs.groups.address_gaps import may_answer
+from momlint.readers.inputs.paths.ends import PackagedBroker, PackagedEnd, Repository, broken_connection
 from momlint.source.gaps import Aspect
 
 

@@ -22,8 +22,8 @@ from momlint.readers.formats.registry import FORMATS
 from momlint.readers.formats.scripts.containers import evaluate_containers
 from momlint.readers.inputs.packagings import known_products
 from momlint.readers.inputs.reading.brokers import PROJECTS, access_to, read_projects
-from momlint.readers.inputs.reading.scoped_reading import read_scoped, variables_of
-from momlint.readers.inputs.reading.sealing import keep_for_check
+from momlint.readers.inputs.reading.outlines import keep_for_check
+from momlint.readers.inputs.reading.scoped_variables import read_scoped, variables_of
 from momlint.source.workspace import Workspace, attempt_files
 
 

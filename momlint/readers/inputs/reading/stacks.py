@@ -16,7 +16,7 @@ from momlint.base.tracing import UNREPEATABLE, StepTrace, current_store, note_qu
 from momlint.model.units import Joined, Package
 from momlint.readers.formats.exchange import summarised
 from momlint.readers.formats.model import Project, Service
-from momlint.readers.inputs.reading.sealing import SealedProject, keep_for_check, unsealed
+from momlint.readers.inputs.reading.outlines import SealedProject, keep_for_check, unsealed
 from momlint.readers.inputs.reading.steps import ReadingStep, run_steps
 from momlint.source.decoding import decode
 from momlint.source.values import Invalid

@@ -1,31 +1,53 @@
 """Runs the steps that read projects. A step reads one Terraform root module, one template, or one group of them.
 
 Each step has its own time limit, and may run on another core. If all its projects can be sealed (see
-`momlint.readers.inputs.reading.sealing`), a later run takes their seals from the cache. It repeats the step only if a
+`momlint.readers.inputs.reading.outlines`), a later run takes their seals from the cache. It repeats the step only if a
 check needs the whole projects.
+
+Limits the memory that the projects of a run use.
+
+A parsed Terraform root module needs hundreds of times the size of its files. The first projects stay in memory as
+objects, so that a small repository is read once and never packed. Each later one is compressed (see `packed`) as soon
+as it has been read. A *join* merges projects that use each other's resources (see `stacks`), and needs them as objects.
+
+Keeps projects and brokers as compressed bytes, which need about a thirtieth of the memory of the objects.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+import gc
+import io
+import pickle
+import zlib
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
-from functools import partial
-from typing import NamedTuple
+from functools import lru_cache, partial
+from types import MappingProxyType
+from typing import Any, NamedTuple
 
 from momlint.base.credentials import credentials_of
 from momlint.base.fingerprints import fingerprint, traced
 from momlint.base.phrasing import phrase
 from momlint.base.progress import counting
+from momlint.base.read_cache import once_per_run
 from momlint.base.spreading import spread
 from momlint.base.tracing import UNREPEATABLE, Query, StepTrace, current_store
+from momlint.model.network.protocols import Family
 from momlint.readers.formats.exchange import Dropped, summarised
 from momlint.readers.formats.model import Project
-from momlint.readers.inputs.reading.packed import pack, unpack
-from momlint.readers.inputs.reading.residence import residents
-from momlint.readers.inputs.reading.sealing import Seal, Whole, seal_of, stand_in, with_broker
+from momlint.readers.formats.strings import LocatedString
+from momlint.readers.inputs.reading.outlines import Seal, Whole, seal_of, stand_in, with_broker
+from momlint.readers.products.registry import FAMILIES
 from momlint.source.collector import collecting_afterwards
 from momlint.source.decoding import Text
 from momlint.source.workspace import Workspace, attempt_files
+
+#: The total weight of the projects that stay after their first reading. One unit stands for about 100 bytes of memory.
+MAX_FIRST_WEIGHT = 150_000
+#: The total weight if joins need further projects. Each one that does not fit may have to be read once more.
+MAX_WEIGHT = 2_000_000
+#: The weight of a project without the characters of its files.
+_PROJECT_WEIGHT = 3_000
 
 
 class ReadingStep(NamedTuple):
@@ -210,3 +232,92 @@ def _pack(whole: Whole) -> bytes | None:
 def _has_credentials(text: Text) -> bool:
     credentials = credentials_of(text.lines)
     return bool(credentials.ranges or credentials.values)
+
+
+class Residents:
+    """The projects of a run that are in memory as objects, and are not packed."""
+
+    def __init__(self) -> None:
+        self._weight = 0
+        self._releases: list[Callable[[], None]] = []
+        #: A check asks for a project and then for its broker, which are packed together.
+        self.unpacked = lru_cache(maxsize=1)(unpack)
+
+    def admit(self, projects: Iterable[Project], release: Callable[[], None], *, is_needed: bool) -> bool:
+        """Return whether the projects may stay until `release` is called. Those that a join needs always may."""
+        weight = sum(map(_weight_of, projects))
+        if not is_needed and self._weight + weight > MAX_FIRST_WEIGHT:
+            return False
+        if self._releases and self._weight + weight > MAX_WEIGHT:
+            self._release_all()
+        self._weight += weight
+        self._releases.append(release)
+        return True
+
+    def _release_all(self) -> None:
+        while self._releases:
+            self._releases.pop()()
+        self._weight = 0
+        gc.collect()  # The objects are old and form cycles.
+
+
+@once_per_run
+def residents() -> Residents:
+    """Return the record of the current run."""
+    return Residents()
+
+
+def _weight_of(project: Project) -> int:
+    return _PROJECT_WEIGHT + sum(len(text.text) for text in project.texts.values())
+
+
+def pack(value: object) -> bytes | None:
+    """Return the bytes of a value, or None if a part of it is still evaluated lazily or is nested too deeply."""
+    stream = io.BytesIO()
+    try:
+        _Pickler(stream, pickle.HIGHEST_PROTOCOL).dump(value)
+    except (pickle.PicklingError, AttributeError, TypeError, RecursionError):
+        return None
+    return zlib.compress(stream.getbuffer(), 1)
+
+
+def unpack(data: bytes) -> Any:
+    """Return a copy of a value that this run has packed."""
+    return pickle.loads(zlib.decompress(data))
+
+
+class _Pickler(pickle.Pickler):
+    def reducer_override(self, value: object) -> Any:
+        """Return how to rebuild the objects that pickle cannot handle, or that must stay singletons."""
+        if isinstance(value, Text):
+            credentials = credentials_of(value.lines)
+            return _text, (value.text, credentials.ranges, credentials.values)
+        if isinstance(value, LocatedString):
+            return _located, (type(value), str(value)), vars(value)
+        if isinstance(value, Family):
+            return _family, (value.name,)
+        if isinstance(value, MappingProxyType):
+            return _read_only, (dict(value),)
+        return NotImplemented
+
+
+def _text(content: str, ranges: set[tuple[int, int]], values: set[str]) -> Text:
+    """Rebuild a text. Another process may have marked its credentials."""
+    text = Text(content)
+    if ranges or values:
+        credentials = credentials_of(text.lines)
+        credentials.ranges |= ranges
+        credentials.values |= values
+    return text
+
+
+def _located(kind: type[LocatedString], value: str) -> LocatedString:
+    return str.__new__(kind, value)
+
+
+def _family(name: str) -> Family:
+    return FAMILIES[name]
+
+
+def _read_only(mapping: dict[Any, Any]) -> MappingProxyType[Any, Any]:
+    return MappingProxyType(mapping)

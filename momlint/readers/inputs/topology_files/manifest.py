@@ -1,19 +1,26 @@
 """Reads and joins the configuration files that a manifest names.
 
 A manifest is a topology file whose brokers have a ``config`` key.
+
+Resolves a manifest's remaining addresses through the Compose projects that run its configuration files.
 """
 
 from __future__ import annotations
 
+import contextlib
+import os
+from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, TypeAlias
 
 from momlint.base.access import Refused
+from momlint.base.escaping import plain_path
 from momlint.base.globs import matching_names
 from momlint.base.phrasing import phrase, reworded
 from momlint.base.read_cache import real_path
+from momlint.base.shell_words import shell_path
 from momlint.base.versions import Version, parse_version
 from momlint.findings import Place
 from momlint.model.facts.clients import ClientHop
@@ -23,7 +30,7 @@ from momlint.model.network.broker import Broker
 from momlint.model.network.linking import WIDENING, Assumption
 from momlint.model.network.locations import TOP
 from momlint.model.network.lowering import Lowered
-from momlint.model.network.peers import ManifestQueue, ManifestSettings, Resolution
+from momlint.model.network.peers import ManifestQueue, ManifestSettings, PeerKey, Resolution
 from momlint.model.network.topics import has_wildcard
 from momlint.model.topology.files import directory, is_address
 from momlint.model.topology.files import join as join_path
@@ -32,20 +39,26 @@ from momlint.model.topology.requirements.client_entries import HopIndex, Require
 from momlint.model.topology.requirements.partial_lists import lists_only_requirements
 from momlint.model.topology.takeover import target_names
 from momlint.model.topology.validation.validate import ValidatedDocument
-from momlint.readers.inputs.addresses.cluster_servers import resolve_clusters
+from momlint.readers.formats.registry import FORMATS
+from momlint.readers.inputs.addresses.clusters import resolve_clusters
 from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint, endpoint_of
-from momlint.readers.inputs.addresses.resolving import resolve_among
+from momlint.readers.inputs.addresses.resolving import AddressIndex, resolve_among
+from momlint.readers.inputs.groups.candidates import collect
 from momlint.readers.inputs.joining import join
+from momlint.readers.inputs.kinds import classify
 from momlint.readers.inputs.reading.brokers import read_loose
-from momlint.readers.inputs.topology_files.packaged_peers import packaged_peers
 from momlint.readers.products.registry import PRODUCTS, is_cluster_server, kind_of
+from momlint.source.gaps import gap, is_unread
 from momlint.source.workspace import Workspace
 
 if TYPE_CHECKING:
     from momlint.model.topology.model import TopicEntry, TopologyFile
 
+
 #: The brokers that were read, by file, version, filter mode and product. A hypothesis links them again.
 ReadBrokers: TypeAlias = dict[tuple[str, Version, bool, str], Broker]
+
+_MANIFEST = reworded("the topology file", "the manifest")
 
 
 def join_manifest(
@@ -116,9 +129,6 @@ def _routing_conflict(broker: Broker, first: BrokerEndpoint | None, loaded: Load
     if broker.family.routed and any(section and section.protocol != "shortest-path" for section in stated):
         return phrase("router-in-bridged-manifest", file=broker.file), "remove `routing.protocol`"
     return None
-
-
-_MANIFEST = reworded("the topology file", "the manifest")
 
 
 def read_version(text: str | None, place: Place, reject: Reject, source: str = _MANIFEST) -> Version:
@@ -287,3 +297,63 @@ def config_paths(loaded: LoadedTopology) -> dict[str, str]:
         for name, entry in ((checked.model and checked.model.brokers) or {}).items()
         if entry is not None and entry.config and "\0" not in entry.config
     }
+
+
+def packaged_peers(
+    brokers: Sequence[Broker], peers: Mapping[PeerKey, Resolution], workspace: Workspace
+) -> tuple[list[Broker], dict[PeerKey, Resolution]]:
+    """Return the brokers, and better resolutions for the unresolved `peers`.
+
+    Each returned broker records the packaging files that were consulted. A manifest reads configuration files without
+    their containers, so links that only a container adds are reported as MOM816.
+    """
+    unresolved = {key for key, resolution in peers.items() if resolution.kind in ("external", "similar", "ambiguous")}
+    candidates, _, claims, _ = collect(packaging_files([broker.file for broker in brokers], workspace), (), workspace)
+    index = AddressIndex([endpoint for candidate in candidates for endpoint in candidate.endpoints], claims=claims)
+    packaged = {endpoint: index.peers(endpoint) for endpoint in index.brokers}
+    by_path = {real_path(broker.file): broker for broker in brokers}
+    # The manifest's broker for each container that runs one of its files.
+    listed = {endpoint: by_path[path] for endpoint in packaged if (path := real_path(endpoint.broker.file)) in by_path}
+    ids: dict[str, set[str]] = defaultdict(set)
+    for endpoint, broker in listed.items():
+        ids[endpoint.broker.id].add(broker.id)
+    improved: dict[PeerKey, Resolution] = {}
+    updated = {broker.id: broker for broker in brokers}
+    for endpoint, original in listed.items():
+        broker = updated[original.id]
+        added = any((broker.id, *address) not in peers for address in endpoint.addresses)
+        if added and not any(map(is_unread, broker.problems)):
+            message = phrase("links-outside-manifest", service=endpoint.name)
+            help_ = f"run `momlint check {shell_path(endpoint.slot)}`, or move the links to this file"
+            broker = broker.with_problems(gap(TOP.span, message, help_, file=broker.file))
+        updated[broker.id] = replace(broker, consulted=(*broker.consulted, endpoint.slot))
+        for (_, host, port), (kind, services, *_) in packaged[endpoint].items():
+            key = broker.id, host, port
+            targets = {id_ for service in services for id_ in ids[service]} - {broker.id}
+            if key in unresolved and targets and kind in ("found", "closed", "foreign"):
+                targets.update(improved[key].targets if key in improved else ())
+                improved[key] = Resolution(kind if len(targets) == 1 else "ambiguous", tuple(sorted(targets)))
+    return [*updated.values()], improved
+
+
+def packaging_files(files: Sequence[str], workspace: Workspace) -> dict[str, str]:
+    """Return the kind of each packaging file in a folder between one of `files` and its root.
+
+    Only files that are named after their format are opened, because a folder may hold thousands of manifests.
+    """
+    folders: set[str] = set()
+    for file in files:
+        root = workspace.root_of(file)
+        parts = os.path.relpath(file, root).split(os.sep)
+        folders.update(os.path.join(root, *parts[:depth]) for depth in range(len(parts)))
+    suffixes = tuple(suffix for format_ in FORMATS.values() for suffix in format_.suffixes)
+    kinds = {}
+    for folder in sorted(folders):
+        _, _, names = next(os.walk(folder), (folder, [], []))
+        packaging = (name for name in names if name.endswith(suffixes) and any(format_ in name for format_ in FORMATS))
+        for name in sorted(packaging):
+            file = plain_path(os.path.normpath(os.path.join(folder, name)).replace(os.sep, "/"))
+            with contextlib.suppress(OSError):  # Discovery reports an unreadable file.
+                if (kind := classify(file, workspace.access(file).read(file))) in FORMATS:
+                    kinds[file] = kind
+    return kinds

@@ -19,8 +19,7 @@ from momlint.model.units import Deployment, DocumentRef, Package
 from momlint.readers.formats.registry import FORMATS
 from momlint.readers.inputs.grouping import deployments_of
 from momlint.readers.inputs.topology_files.description import documents_of
-from momlint.readers.inputs.topology_files.manifest import config_paths
-from momlint.readers.inputs.topology_files.packaged_peers import packaging_files
+from momlint.readers.inputs.topology_files.manifest import config_paths, packaging_files
 from momlint.source.workspace import Workspace, attempt
 
 

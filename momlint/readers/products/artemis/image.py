@@ -12,8 +12,7 @@ from typing import Final
 from momlint.base.phrasing import phrase
 from momlint.model.network.hop_facts import Prerequisite
 from momlint.model.network.locations import At
-from momlint.readers.formats.commands import commands_of
-from momlint.readers.formats.containers import Container
+from momlint.readers.formats.containers import Container, commands_of
 from momlint.readers.products.artemis.create_command import artemis_instance
 from momlint.readers.products.container_files import StockImage, has_path, may_change_files, may_share_folder
 from momlint.readers.products.data_folders import FolderLayout

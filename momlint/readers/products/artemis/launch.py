@@ -16,8 +16,7 @@ from typing import Final
 from momlint.base.phrasing import phrase
 from momlint.model.facts.choices import Isolation
 from momlint.model.network.clusters import location_of
-from momlint.readers.formats.commands import commands_of
-from momlint.readers.formats.containers import Container
+from momlint.readers.formats.containers import Container, commands_of
 from momlint.readers.products.artemis import ARTEMIS, OUTLINE, is_properties
 from momlint.readers.products.artemis.create_command import CLUSTERED, CreateOptions, artemis_instance, outline
 from momlint.readers.products.artemis.image import has_own_store, is_stock, loading_prerequisite

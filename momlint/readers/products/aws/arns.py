@@ -12,7 +12,7 @@ import re
 from collections.abc import Iterable
 from typing import NamedTuple
 
-from momlint.readers.formats.verdicts import Verdict, all_of
+from momlint.readers.formats.conditions import Verdict, all_of
 from momlint.readers.products.aws.model import Kind
 from momlint.readers.products.aws.symbols import symbol_in
 

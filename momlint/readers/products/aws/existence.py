@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any, NamedTuple, Self
 
-from momlint.readers.formats.guards import Guard, both, either, equals, implies, is_possible
+from momlint.readers.formats.conditions import Guard, both, either, equals, implies, is_possible
 
 
 class Doubt(str):

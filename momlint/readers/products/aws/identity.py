@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import NamedTuple
 
-from momlint.readers.formats.verdicts import Verdict, all_of
+from momlint.readers.formats.conditions import Verdict, all_of
 from momlint.readers.products.aws.arns import (
     ACCOUNT,
     REGION,

@@ -14,7 +14,7 @@ from dataclasses import dataclass, replace
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem, Related, Severity
 from momlint.findings.verdict import Condition
-from momlint.readers.formats.verdicts import Verdict
+from momlint.readers.formats.conditions import Verdict
 from momlint.readers.products.aws.advice import advice_for
 from momlint.readers.products.aws.link_problems import link_fault, link_gap
 from momlint.readers.products.aws.losses.assessment import Assessment

@@ -14,7 +14,7 @@ from dataclasses import dataclass, field
 from typing import Any, Literal, NamedTuple, TypeAlias
 
 from momlint.findings import Problem
-from momlint.readers.formats.verdicts import Verdict
+from momlint.readers.formats.conditions import Verdict
 from momlint.readers.products.aws.filters.model import MessagePattern
 from momlint.source.values import Scalar
 

@@ -20,7 +20,7 @@ from dataclasses import replace
 from typing import Literal, NamedTuple, TypeAlias
 
 from momlint.base.phrasing import phrase
-from momlint.readers.formats.verdicts import Verdict, all_of, any_of, negated
+from momlint.readers.formats.conditions import Verdict, all_of, any_of, negated
 from momlint.readers.products.aws.arns import ACCOUNT, account_of
 from momlint.readers.products.aws.existence import entails, excludes, guard_of, narrower
 from momlint.readers.products.aws.model import AwsLink, AwsService, AwsStack, Entity, IamPolicy, Kind

@@ -14,8 +14,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cached_property, partial
 from typing import Any, Literal, NamedTuple
 
-from momlint.readers.formats.guards import Guard, both, is_possible
-from momlint.readers.formats.verdicts import Verdict, all_of, any_of, negated
+from momlint.readers.formats.conditions import Guard, Verdict, all_of, any_of, both, is_possible, negated
 from momlint.readers.products.aws.arns import account_of, arn_matches, exact_resource, matches, same_account
 from momlint.readers.products.aws.existence import ConditionalStatement
 from momlint.readers.products.aws.model import ANY_GRANT, UNKNOWN_STATEMENT, AwsService, Entity, Statement, is_unknown

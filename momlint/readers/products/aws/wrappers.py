@@ -10,7 +10,7 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-from momlint.readers.formats.verdicts import Verdict
+from momlint.readers.formats.conditions import Verdict
 from momlint.readers.products.aws.filters.fields import ENVELOPE
 from momlint.readers.products.aws.filters.matching import matches
 from momlint.readers.products.aws.filters.model import (

@@ -10,8 +10,7 @@ from typing import Final
 
 from momlint.base.phrasing import phrase
 from momlint.model.network.hop_facts import Prerequisite
-from momlint.readers.formats.commands import commands_of
-from momlint.readers.formats.containers import Container
+from momlint.readers.formats.containers import Container, commands_of
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.container_files import may_change_files
 from momlint.readers.products.context import ReaderContext

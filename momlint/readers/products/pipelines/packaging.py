@@ -1,7 +1,6 @@
 """Lets the packaging formats recognise a pipeline that is embedded in another file."""
 
-from momlint.readers.formats.packaging import Packaging, Unread
-from momlint.readers.formats.signatures import EXCLUDE, LinkSignature
+from momlint.readers.formats.packaging import EXCLUDE, LinkSignature, Packaging, Unread
 from momlint.readers.products.pipelines import BROKER_END
 
 _PIPELINE = LinkSignature(

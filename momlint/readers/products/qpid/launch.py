@@ -10,8 +10,7 @@ from momlint.base.phrasing import phrase
 from momlint.model.facts.choices import Isolation
 from momlint.model.network.hop_facts import Prerequisite
 from momlint.model.network.locations import Token
-from momlint.readers.formats.commands import commands_of, program_of
-from momlint.readers.formats.containers import Container
+from momlint.readers.formats.containers import Container, commands_of, program_of
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.config_loading import is_predictable
 from momlint.readers.products.config_tree import MAX_FILES

@@ -9,7 +9,7 @@ from random import Random
 import pytest
 
 from momlint.base.access import Access
-from momlint.readers.formats.guards import both, either, equals, implies, opposite
+from momlint.readers.formats.conditions import both, either, equals, implies, opposite
 from momlint.readers.formats.terraform.choices import narrowed
 from momlint.readers.formats.terraform.declarations import load
 from momlint.readers.formats.terraform.evaluation import RootEvaluation

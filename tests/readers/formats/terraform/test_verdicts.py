@@ -9,7 +9,7 @@ import pytest
 
 from momlint.base.access import Access
 from momlint.findings import OWN_FAULT
-from momlint.readers.formats.request_bodies import plain_value
+from momlint.readers.formats.setups import plain_value
 from momlint.readers.formats.terraform.reading import read
 from momlint.readers.inputs.packagings import known_products
 from tests.readers.formats.token_mutation import mutated

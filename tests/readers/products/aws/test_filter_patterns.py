@@ -10,7 +10,7 @@ import functools
 import pytest
 
 from momlint.base.phrasing import reason_of
-from momlint.readers.formats.verdicts import Verdict
+from momlint.readers.formats.conditions import Verdict
 from momlint.readers.products.aws.filters.matching import matches
 from momlint.readers.products.aws.filters.model import FilteredMessage, FilterScope, KeyPath
 from momlint.readers.products.aws.filters.parsing import MalformedPattern, parse_pattern

@@ -5,7 +5,7 @@ import random
 
 import pytest
 
-from momlint.readers.formats.verdicts import any_of
+from momlint.readers.formats.conditions import any_of
 from momlint.readers.products.aws import dead_filters
 from momlint.readers.products.aws.filters import values
 from momlint.readers.products.aws.filters.matching import accepts

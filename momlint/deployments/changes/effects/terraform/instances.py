@@ -21,7 +21,7 @@ from momlint.deployments.changes.effects.terraform.fields import FieldReader
 from momlint.deployments.changes.effects.terraform.sqs_module import is_sqs_module, queues_of
 from momlint.deployments.changes.effects.terraform.statements import lifecycle_setting
 from momlint.deployments.changes.effects.terraform.suppliers import SupplierSearch
-from momlint.readers.formats.guards import digest
+from momlint.readers.formats.conditions import digest
 from momlint.readers.formats.terraform.blocks import HclBlock
 from momlint.readers.formats.terraform.bodies import Body
 from momlint.readers.formats.terraform.modules import Module

@@ -10,7 +10,7 @@ from momlint.deployments.changes.effects.addresses import steps_of
 from momlint.deployments.changes.effects.records import ManagedObjects, Move, ScopedAddress, Unread
 from momlint.deployments.changes.effects.table import kinds
 from momlint.deployments.changes.effects.terraform.sqs_module import is_sqs_module
-from momlint.readers.formats.guards import digest
+from momlint.readers.formats.conditions import digest
 from momlint.readers.formats.terraform.blocks import HclBlock
 from momlint.readers.formats.terraform.declarations import Declarations
 from momlint.readers.formats.terraform.files import ModuleFiles

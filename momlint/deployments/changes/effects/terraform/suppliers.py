@@ -11,7 +11,7 @@ from collections.abc import Collection, Iterator, Sequence
 from typing import NamedTuple
 
 from momlint.deployments.changes.effects.records import Supplier, location_of
-from momlint.readers.formats.guards import digest
+from momlint.readers.formats.conditions import digest
 from momlint.readers.formats.terraform.blocks import Argument, HclBlock, parse
 from momlint.readers.formats.terraform.bodies import Body
 from momlint.readers.formats.terraform.modules import Module

@@ -23,9 +23,9 @@ from momlint.deployments.changes.effects.workloads.limits import default_limits,
 from momlint.deployments.changes.effects.workloads.volumes import claim_of, storage_fields
 from momlint.model.facts.stores import Cluster, ClusterMember
 from momlint.model.network.broker import Broker
-from momlint.readers.formats.guards import digest
+from momlint.readers.formats.conditions import digest
+from momlint.readers.formats.filesystem import FixedValues
 from momlint.readers.formats.model import Project, Service, ServiceDefinition, real_place
-from momlint.readers.formats.storage import FixedValues
 from momlint.readers.formats.terraform import MODULE_SUFFIXES
 from momlint.readers.products.managed import BrokerImports, as_bytes, field_of
 from momlint.source.template_variables import unknown_names

@@ -8,9 +8,8 @@ from typing import NamedTuple
 from momlint.deployments.changes.effects.documents import document_fields, location_in
 from momlint.deployments.changes.effects.records import FieldValue, RevisionSpan, Supplier
 from momlint.model.facts.stores import DataFolder
-from momlint.readers.formats.filesystem import below
+from momlint.readers.formats.filesystem import Volume, below
 from momlint.readers.formats.model import Project, Service, ServiceDefinition, real_place
-from momlint.readers.formats.storage import Volume
 from momlint.readers.products.managed import as_boolean, value_at
 from momlint.source.template_variables import unknown_names
 from momlint.source.values import Scalar, Table, Value, text_at, walk

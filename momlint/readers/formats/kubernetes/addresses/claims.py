@@ -10,11 +10,11 @@ from collections.abc import Iterator
 
 from momlint.base.hosts import DEFAULT_NAMESPACE
 from momlint.readers.formats.allow_lists import allow_lists
-from momlint.readers.formats.claims import MACHINE, AddressClaim, hosts_in
 from momlint.readers.formats.known_products import Products
 from momlint.readers.formats.kubernetes import document_ranges, without_blobs
 from momlint.readers.formats.kubernetes.model.cluster import dns_names
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject
+from momlint.readers.formats.reachability import MACHINE, AddressClaim, hosts_in
 from momlint.source.value_parsing import parse
 from momlint.source.values import Invalid, PackagingFile, Table, Value, text_at, walk
 

@@ -21,10 +21,10 @@ from momlint.readers.formats.kubernetes.model.workloads import is_stopped
 from momlint.readers.formats.kubernetes.parsing.manifests import Manifest
 from momlint.readers.formats.kubernetes.parsing.relevance import RELEASES, mentions_broker, product_of, references
 from momlint.readers.formats.kubernetes.pods.containers import Started
-from momlint.readers.formats.leftovers import leftovers
 from momlint.readers.formats.model import Project, Service
 from momlint.readers.formats.scripts import SUFFIXES
 from momlint.readers.formats.scripts.containers import evaluate_containers
+from momlint.readers.formats.unread import leftovers
 from momlint.source.decoding import Text
 from momlint.source.files import RecordingFiles
 from momlint.source.values import Scalar, walk

@@ -6,9 +6,9 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from momlint.readers.formats.containers import ApiRequest
+from momlint.readers.formats.filesystem import FixedValues
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject
 from momlint.readers.formats.kubernetes.model.pod_sets import UNKNOWN_VALUE, PodSet
-from momlint.readers.formats.storage import FixedValues
 from momlint.source.generated import TextBuilder
 from momlint.source.values import Scalar, Table
 

@@ -14,12 +14,12 @@ from momlint.readers.formats.kubernetes.commands.missed import edits_links, fill
 from momlint.readers.formats.kubernetes.commands.replacements import replacements
 from momlint.readers.formats.kubernetes.model.objects import ExposedAddress, KubernetesObject, store_of
 from momlint.readers.formats.kubernetes.model.patched_fields import MERGED, fields_of, is_harmless
-from momlint.readers.formats.leftovers import leftovers
 from momlint.readers.formats.scripts import SUFFIXES
 from momlint.readers.formats.scripts.leftovers import copied_file, unread_files
 from momlint.readers.formats.scripts.shell.options import CommandOptions
 from momlint.readers.formats.scripts.shell.state import ProgramCall, Shell
 from momlint.readers.formats.scripts.shell.strings import Str
+from momlint.readers.formats.unread import leftovers
 from momlint.source.env_variables import parse_env
 from momlint.source.files import MAX_INCLUDED
 from momlint.source.values import PackagingFile, Scalar

@@ -19,8 +19,8 @@ from momlint.readers.formats.kubernetes.discovery.repository import ManifestRepo
 from momlint.readers.formats.kubernetes.discovery.unread_workloads import Cause, holds_address, invalid
 from momlint.readers.formats.kubernetes.model.mappings import section
 from momlint.readers.formats.kubernetes.model.objects import tables
-from momlint.readers.formats.leftovers import leftovers
 from momlint.readers.formats.model import EXCLUDE, Project, UnreadWorkload
+from momlint.readers.formats.unread import leftovers
 from momlint.source.values import Invalid, PackagingFile, Scalar, Table, walk
 
 NOT_AVAILABLE: Final = Cause(

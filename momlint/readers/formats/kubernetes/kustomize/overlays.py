@@ -43,8 +43,8 @@ from momlint.readers.formats.kubernetes.parsing.relevance import mentions_broker
 from momlint.readers.formats.kubernetes.parsing.screening import may_concern_broker, may_describe_workload
 from momlint.readers.formats.kubernetes.rendering.output import add_rendered
 from momlint.readers.formats.kubernetes.rendering.programs import Renderer, RenderError
-from momlint.readers.formats.leftovers import leftovers
 from momlint.readers.formats.model import Project
+from momlint.readers.formats.unread import leftovers
 from momlint.source.decoding import decode
 from momlint.source.gaps import Effect, with_effect
 from momlint.source.generated import TextBuilder

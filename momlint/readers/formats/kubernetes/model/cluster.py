@@ -14,12 +14,12 @@ from momlint.base.hosts import MULTI_CLUSTER
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.readers.formats.containers import ApiRequest
+from momlint.readers.formats.filesystem import FixedValues, Volume
 from momlint.readers.formats.known_products import Products
 from momlint.readers.formats.kubernetes.model.external_secrets import TemplatedSecret, templated_secret
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject
 from momlint.readers.formats.kubernetes.model.pod_sets import PodSet
 from momlint.readers.formats.model import Project
-from momlint.readers.formats.storage import FixedValues, Volume
 from momlint.source.generated import TextBuilder
 from momlint.source.values import Invalid, Scalar, Table
 

@@ -6,12 +6,11 @@ from collections.abc import Iterator
 from functools import partial
 
 from momlint.findings import Problem
-from momlint.readers.formats.allow_lists import allow_lists
+from momlint.readers.formats.allow_lists import allow_lists, unlisted_keys
 from momlint.readers.formats.kubernetes import CONFIG_KINDS, WORKLOADS
 from momlint.readers.formats.kubernetes.model.cluster import KubernetesCluster, Pod
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, tables
 from momlint.readers.formats.kubernetes.parsing.relevance import references
-from momlint.readers.formats.unlisted import unlisted_keys
 from momlint.source.values import Table
 
 unlisted = partial(unlisted_keys, "kubernetes")

@@ -6,12 +6,11 @@ from collections.abc import Iterator
 from typing import Final
 
 from momlint.readers.formats.containers import Container, replica_names
-from momlint.readers.formats.filesystem import container_path
+from momlint.readers.formats.filesystem import Volume, container_path, is_host_path_lasting
 from momlint.readers.formats.kubernetes import WORKLOADS
 from momlint.readers.formats.kubernetes.model.cluster import Pod
 from momlint.readers.formats.kubernetes.model.objects import tables
 from momlint.readers.formats.kubernetes.model.workloads import replica_count
-from momlint.readers.formats.storage import Volume, is_host_path_lasting
 from momlint.source.values import YAML_BOOLEANS, Invalid, Scalar, Table, text_at
 
 _CLAIM: Final = "persistentVolumeClaim"

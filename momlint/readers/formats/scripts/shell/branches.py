@@ -12,6 +12,7 @@ import re
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 
+from momlint.readers.formats.conditions import any_of
 from momlint.readers.formats.scripts.shell.expansion import expand, expand_pattern
 from momlint.readers.formats.scripts.shell.merging import merge_states, merge_texts
 from momlint.readers.formats.scripts.shell.parameters import ARGUMENT
@@ -19,7 +20,6 @@ from momlint.readers.formats.scripts.shell.patterns import is_decidable, matches
 from momlint.readers.formats.scripts.shell.state import BranchGuard, BranchOutcome, Jump, Shell
 from momlint.readers.formats.scripts.shell.strings import Str
 from momlint.readers.formats.scripts.shell.syntax import ShellStatement, Status
-from momlint.readers.formats.verdicts import any_of
 
 
 def fork(shell: Shell, branches: Sequence[Callable[[], Status]], since: int) -> Status:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import operator
 from collections.abc import Sequence
 
+from momlint.readers.formats.conditions import all_of, any_of, negated
 from momlint.readers.formats.filesystem import OPTIONAL, below
 from momlint.readers.formats.scripts.shell.arithmetic import integer
 from momlint.readers.formats.scripts.shell.parameters import absent
@@ -13,7 +14,6 @@ from momlint.readers.formats.scripts.shell.programs import changed_paths
 from momlint.readers.formats.scripts.shell.state import Shell
 from momlint.readers.formats.scripts.shell.strings import MARKER, Str
 from momlint.readers.formats.scripts.shell.syntax import Status
-from momlint.readers.formats.verdicts import all_of, any_of, negated
 
 _NUMERIC = {f"-{name}": getattr(operator, name) for name in ("eq", "ne", "lt", "le", "gt", "ge")}
 _MAX_WORDS = 100

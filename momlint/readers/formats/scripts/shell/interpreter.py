@@ -24,6 +24,7 @@ from itertools import takewhile
 
 from momlint.base.phrasing import phrase
 from momlint.readers.formats.allow_lists import allow_lists
+from momlint.readers.formats.conditions import any_of, negated
 from momlint.readers.formats.scripts.shell import branches, programs
 from momlint.readers.formats.scripts.shell.assignments import DECLARATIONS, assign, declare, is_assignment
 from momlint.readers.formats.scripts.shell.builtins import BUILTINS, run_test
@@ -41,7 +42,6 @@ from momlint.readers.formats.scripts.shell.state import Jump, Shell
 from momlint.readers.formats.scripts.shell.strings import MARKER, Str
 from momlint.readers.formats.scripts.shell.syntax import ShellStatement, ShellSyntaxError, ShellWord, Status
 from momlint.readers.formats.scripts.shell.wrappers import unwrap
-from momlint.readers.formats.verdicts import any_of, negated
 from momlint.source.values import Invalid
 
 #: The deepest nesting of statements, including those in called functions and scripts.

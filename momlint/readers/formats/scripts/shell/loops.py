@@ -9,6 +9,7 @@ import re
 from collections.abc import Iterator
 from functools import partial
 
+from momlint.readers.formats.conditions import negated
 from momlint.readers.formats.scripts.shell.arithmetic import calculate
 from momlint.readers.formats.scripts.shell.branches import explore, fork, run_tested, scope
 from momlint.readers.formats.scripts.shell.expansion import OUTPUT, expand, expand_fields
@@ -16,7 +17,6 @@ from momlint.readers.formats.scripts.shell.parameters import ARGUMENT, elements
 from momlint.readers.formats.scripts.shell.state import Shell
 from momlint.readers.formats.scripts.shell.strings import MARKER
 from momlint.readers.formats.scripts.shell.syntax import Parameter, ShellStatement, Status
-from momlint.readers.formats.verdicts import negated
 
 #: The number of passes after which a `while true` loop that sleeps counts as endless.
 _MAX_ENDLESS = 100

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from momlint.base.versions import Version, image_version, parse_version
-from momlint.readers.formats.commands import is_harmless
+from momlint.readers.formats.containers import is_harmless
 from momlint.readers.formats.scripts.shell.state import ProgramCall, Shell
 from momlint.readers.formats.scripts.shell.strings import MARKER, UNKNOWN, Str
 from momlint.readers.products.artemis import ARTEMIS, OUTLINE

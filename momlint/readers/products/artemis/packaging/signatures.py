@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from momlint.readers.formats.signatures import ALL, EXCLUDE, LAUNCHERS, RENDER, LinkSignature
+from momlint.readers.formats.packaging import ALL, EXCLUDE, LAUNCHERS, RENDER, LinkSignature
 
 SIGNATURES = (
     LinkSignature(

@@ -11,7 +11,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 
-from momlint.readers.formats.verdicts import Verdict
+from momlint.readers.formats.conditions import Verdict
 from momlint.readers.products.aws.filters.model import FieldAbsent, FilterCondition, FilteredMessage, Test, UnknownTest
 from momlint.readers.products.aws.filters.values import ValueClass, classes_of
 

@@ -10,7 +10,7 @@ from collections.abc import Mapping, Sequence
 from ipaddress import IPv4Network, IPv6Network, ip_address
 from typing import Any, NamedTuple
 
-from momlint.readers.formats.verdicts import Verdict, all_of, any_of, negated
+from momlint.readers.formats.conditions import Verdict, all_of, any_of, negated
 from momlint.readers.products.aws.filters.model import (
     AnythingBut,
     FieldAbsent,

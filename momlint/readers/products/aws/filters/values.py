@@ -19,7 +19,7 @@ from ipaddress import IPv4Network, IPv6Network
 from itertools import accumulate
 from typing import NamedTuple
 
-from momlint.readers.formats.verdicts import Verdict, any_of, negated
+from momlint.readers.formats.conditions import Verdict, any_of, negated
 from momlint.readers.products.aws.filters.matching import Automaton, accepts
 from momlint.readers.products.aws.filters.model import (
     AnythingBut,

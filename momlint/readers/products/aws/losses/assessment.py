@@ -7,7 +7,7 @@ from typing import NamedTuple
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem, Related
 from momlint.findings.verdict import Condition
-from momlint.readers.formats.verdicts import Verdict
+from momlint.readers.formats.conditions import Verdict
 from momlint.readers.products.aws.existence import entails
 from momlint.source.values import Scalar
 

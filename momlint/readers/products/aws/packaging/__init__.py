@@ -10,8 +10,7 @@ remote module.
 
 from __future__ import annotations
 
-from momlint.readers.formats.packaging import Adapter, Aws, Packaging, Terraform, Unread
-from momlint.readers.formats.signatures import EXCLUDE, KEY, LinkSignature
+from momlint.readers.formats.packaging import EXCLUDE, KEY, Adapter, Aws, LinkSignature, Packaging, Terraform, Unread
 
 #: The types in `publishers.PUBLISHERS`, which discovery does not import.
 _TERRAFORM_PUBLISHERS = (

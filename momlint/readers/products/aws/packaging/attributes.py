@@ -12,9 +12,9 @@ from typing import Any, NamedTuple
 
 from momlint.base.phrasing import fields_of
 from momlint.findings import Problem
-from momlint.readers.formats.guards import equals
-from momlint.readers.formats.request_bodies import plain_value
+from momlint.readers.formats.conditions import equals
 from momlint.readers.formats.resources import Attribute, Attributes, Resource
+from momlint.readers.formats.setups import plain_value
 from momlint.readers.formats.strings import Encoded, LocatedString
 from momlint.readers.products.aws.existence import Doubt
 from momlint.readers.products.aws.model import (

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 
-from momlint.readers.formats.guards import Guard, both, either, equals, implies, is_possible
+from momlint.readers.formats.conditions import Guard, both, either, equals, implies, is_possible
 from momlint.readers.formats.resources import Attribute, Attributes, Resource, strings_in
 from momlint.readers.formats.strings import LocatedString, unknown_value
 from momlint.readers.products.aws.existence import ConditionalStatement, guard_of

@@ -10,9 +10,9 @@ from collections.abc import Iterator
 
 from momlint.base.phrasing import phrase
 from momlint.readers.formats.callers import files_matching
+from momlint.readers.formats.conditions import Verdict, any_of
 from momlint.readers.formats.resource_sets import ResourceSet
 from momlint.readers.formats.resources import Attribute, Attributes, Resource, strings_in
-from momlint.readers.formats.verdicts import Verdict, any_of
 from momlint.readers.products.aws.filters.model import MessagePattern, TextTest
 from momlint.readers.products.aws.model import AwsLink, AwsStack, Entity, ObjectFilter, SlotClaim
 from momlint.readers.products.aws.packaging.attributes import Field, block, doubt_of, items, plain, text, texts

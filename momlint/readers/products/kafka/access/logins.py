@@ -16,8 +16,8 @@ from momlint.findings.verdict import Standing
 from momlint.model.network.broker import Broker
 from momlint.model.network.hop_facts import Connection
 from momlint.model.network.peers import Peers, Resolution
+from momlint.readers.checks.hops.access import login_outcome
 from momlint.readers.checks.hops.advertising import listener_named
-from momlint.readers.checks.hops.logging_in import login_outcome
 from momlint.readers.checks.hops.remote import Remote
 from momlint.readers.products.certificates import CertificateName, name_of_file
 from momlint.readers.products.kafka.access.users import KafkaPrincipal, KafkaPrincipals

@@ -487,7 +487,7 @@ def _check_default_producer(mirror: BrokerBuilder, route: Route, source: _Cluste
         return
     limited = {node.key for node in mirror.nodes if node.size_limit}
     if {route.local.key, route.remote.key} <= limited:
-        return  # `momlint.readers.checks.hops.sizes` compares the producer with both ends.
+        return  # `momlint.readers.checks.hops.message_sizes` compares the producer with both ends.
     advice = f"set `{producer.setting}` to at least {source.size}"
     if target.size < source.size:
         advice += f", and `{target.setting.name}` of `{target.cluster}` too"

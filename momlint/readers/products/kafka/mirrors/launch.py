@@ -15,8 +15,7 @@ from momlint.model.network.applications import ClientSession
 from momlint.model.network.hop_facts import Prerequisite
 from momlint.model.network.locations import At, Token
 from momlint.readers.formats.allow_lists import resource_lists
-from momlint.readers.formats.commands import commands_of
-from momlint.readers.formats.containers import Container
+from momlint.readers.formats.containers import Container, commands_of
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.container_files import may_change_files
 from momlint.readers.products.context import ReaderContext

@@ -13,8 +13,7 @@ from itertools import pairwise
 from typing import Final, NamedTuple
 
 from momlint.base.hosts import ANY_HOST
-from momlint.readers.formats.commands import commands_of
-from momlint.readers.formats.containers import Container
+from momlint.readers.formats.containers import Container, commands_of
 from momlint.readers.formats.kubernetes.model.objects import tables
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.container_files import may_change_files

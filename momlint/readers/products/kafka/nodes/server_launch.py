@@ -19,9 +19,8 @@ from momlint.base.loading import load
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem, Related, Severity
 from momlint.model.network.model import Node
-from momlint.readers.formats.commands import commands_of
 from momlint.readers.formats.compose.interpolation import interpolate
-from momlint.readers.formats.containers import ApiRequest, Container
+from momlint.readers.formats.containers import ApiRequest, Container, commands_of
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.data_folders import changing_host_name

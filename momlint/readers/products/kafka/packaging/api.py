@@ -5,8 +5,7 @@ from __future__ import annotations
 import re
 
 from momlint.readers.formats.containers import ApiRequest
-from momlint.readers.formats.request_bodies import keys_in
-from momlint.readers.formats.setups import Api
+from momlint.readers.formats.setups import Api, keys_in
 from momlint.source.values import Scalar, Table
 
 #: Matches ``/connectors``, ``/connectors/NAME`` or ``/connectors/NAME/config``. The group omits the first slash.

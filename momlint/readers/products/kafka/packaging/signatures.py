@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from momlint.readers.formats.signatures import ALL, EXCLUDE, KEY, KIND, LAUNCHERS, MANIFESTS, PACKAGED, LinkSignature
+from momlint.readers.formats.packaging import ALL, EXCLUDE, KEY, KIND, LAUNCHERS, MANIFESTS, PACKAGED, LinkSignature
 
 _MIRROR = "describe the same flows in an `mm2.properties` file" + EXCLUDE
 

@@ -9,11 +9,11 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from momlint.base.phrasing import phrase
-from momlint.readers.formats.claims import AddressClaim, hosts_in
 from momlint.readers.formats.kubernetes.addresses.outer_names import route_host
 from momlint.readers.formats.kubernetes.admission.refusals import Refusal, is_placeholder, lacks, missing, switch_at
 from momlint.readers.formats.kubernetes.model.cluster import dns_names
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject
+from momlint.readers.formats.reachability import AddressClaim, hosts_in
 from momlint.readers.products.kafka.model.declared import DeclaredMember
 from momlint.readers.products.kafka.packaging.strimzi_fields import stated, tables_at
 from momlint.source.values import Table, table_at, text_at

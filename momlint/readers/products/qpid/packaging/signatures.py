@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from momlint.readers.formats.signatures import DESCRIBE, LAUNCHERS, PACKAGED, RENDER, LinkSignature
+from momlint.readers.formats.packaging import DESCRIBE, LAUNCHERS, PACKAGED, RENDER, LinkSignature
 
 SIGNATURES = (
     LinkSignature(

@@ -13,8 +13,7 @@ from momlint.base.hosts import is_loopback
 from momlint.model.network.addresses import read_address
 from momlint.model.network.locations import TOP
 from momlint.readers.formats.containers import ApiRequest
-from momlint.readers.formats.request_bodies import keys_in, plain_value
-from momlint.readers.formats.setups import Api
+from momlint.readers.formats.setups import Api, keys_in, plain_value
 from momlint.source.values import Scalar, Table
 
 _OBJECTS = "(?:operator-)?policies|bindings|exchanges|queues|vhosts|(?:topic-)?permissions|(?:global-)?parameters"

@@ -14,12 +14,12 @@ from functools import partial
 from typing import TypeAlias
 
 from momlint.base.phrasing import phrase
+from momlint.readers.formats.filesystem import Volume
 from momlint.readers.formats.kubernetes.addresses.claims import addresses_in
 from momlint.readers.formats.kubernetes.model.cluster import KubernetesCluster, Pod, dns_names
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, tables
 from momlint.readers.formats.kubernetes.model.workloads import replica_count
 from momlint.readers.formats.setups import Setup
-from momlint.readers.formats.storage import Volume
 from momlint.readers.products.rabbitmq.nodes.node_config import OPERATOR_PLUGINS_FILE
 from momlint.readers.products.rabbitmq.nodes.node_data import DATA_FOLDER, ENVIRONMENT_FILE
 from momlint.readers.products.rabbitmq.packaging.cluster_references import (

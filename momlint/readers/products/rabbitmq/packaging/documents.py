@@ -14,13 +14,12 @@ from momlint.base.access import Access
 from momlint.readers.formats.containers import ApiRequest
 from momlint.readers.formats.known_products import Products
 from momlint.readers.formats.model import Project
-from momlint.readers.formats.request_bodies import plain_value
 from momlint.readers.formats.scripts import api_calls
 from momlint.readers.formats.scripts.leftovers import unread_calls
 from momlint.readers.formats.scripts.projects import run_script
 from momlint.readers.formats.scripts.runs import record_inputs
 from momlint.readers.formats.scripts.shell.strings import Str, StringPiece
-from momlint.readers.formats.setups import Setup
+from momlint.readers.formats.setups import Setup, plain_value
 from momlint.readers.products.rabbitmq.packaging import LINK_COMMAND
 from momlint.readers.products.rabbitmq.packaging.api import remote_hosts, uri_hosts
 from momlint.source.decoding import decode

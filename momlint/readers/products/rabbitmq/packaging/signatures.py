@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from momlint.readers.formats.signatures import (
+from momlint.readers.formats.packaging import (
     ALL,
     DESCRIBE,
     EXCLUDE,

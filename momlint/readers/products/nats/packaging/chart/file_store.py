@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from momlint.base.versions import Version
+from momlint.readers.formats.filesystem import FixedValues, Volume
 from momlint.readers.formats.kubernetes.model.mappings import is_on
-from momlint.readers.formats.storage import FixedValues, Volume
 from momlint.source.values import Scalar, Table, walk
 
 

@@ -1,4 +1,0 @@
-"""Implements ``plan`` and ``simulate``, which study how a topology recovers from failures.
-
-Start with `momlint.cli.recovery.plan`.
-"""
