@@ -112,7 +112,7 @@ def collect_findings(result: FileResult, opened: Opened, options: Options, servi
         report_misspelt_ignores(result, loaded, options)
         apply_ignores(result, loaded)
         if loaded.topology is not None and loaded.topology.planned is not None:
-            from momlint.checking.one_cause import with_outdated_tables
+            from momlint.checking.outdated_tables import with_outdated_tables
 
             selection = FindingFilter(options, result.suppressions)
             result.findings[first:] = with_outdated_tables(result.findings[first:], loaded, selection)

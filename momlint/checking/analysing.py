@@ -422,7 +422,7 @@ class ReportedErrors:
         # Outdated tables explain an unknown name in what ``plan`` has written, and only the search finds that out.
         # They do not explain a file that cannot be read. Every message would then be lost in every scenario.
         if loaded.topology is not None and loaded.topology.planned is not None and loaded.topology.recovery_rows:
-            from momlint.checking.one_cause import PlannedText
+            from momlint.checking.outdated_tables import PlannedText
 
             if PlannedText(loaded).is_cause_of(finding):
                 return False

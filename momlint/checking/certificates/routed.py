@@ -129,7 +129,7 @@ def _load(file: str, document: int) -> LoadedTopology:
         raise InvalidCertificate(f"`{file}` has no document {document}")
     loaded = topologies[document]
     if loaded.topology is not None and loaded.topology.recovery_file is not None:
-        from momlint.model.recovery.csv import INSTALL, is_parquet, why_no_parquet
+        from momlint.model.recovery.columns import INSTALL, is_parquet, why_no_parquet
         from momlint.model.recovery.read import attach_recovery
 
         path = loaded.topology.recovery_file

@@ -35,18 +35,10 @@ from momlint.checking.pipeline import ALONE, find_root_causes
 from momlint.checking.precedence import identity_of
 from momlint.checking.results import FileResult
 from momlint.checking.suppressions import CHANGE_RULES
-from momlint.comparison.causes.search import (
-    Change,
-    Explanation,
-    Remedy,
-    Rename,
-    Search,
-    Subject,
-    has_refused_login,
-    renames_in,
-)
+from momlint.comparison.causes.search import Change, Explanation, Remedy, Rename, Search, has_refused_login, renames_in
 from momlint.comparison.causes.undoing import ReadValues, Undoing
-from momlint.comparison.proofs.routes import PROOF_LOST
+from momlint.comparison.causes.units import Subject
+from momlint.comparison.proofs.verdicts import PROOF_LOST
 from momlint.comparison.versions import OpenedFiles
 from momlint.findings import Finding, Related, Severity, plainest_first
 from momlint.findings.baseline import NEVER

@@ -39,7 +39,7 @@ from momlint.comparison.causes.search import Clues, Suspect, contents_with, is_c
 from momlint.comparison.causes.undoing import ReadValues, Undoing
 from momlint.comparison.promises.failures import RESTORE, EntrySpan, Weakening
 from momlint.comparison.promises.weakening import weaker_promises
-from momlint.comparison.proofs.routes import PROOF_LOST, may_have_lost
+from momlint.comparison.proofs.verdicts import PROOF_LOST, may_have_lost
 from momlint.comparison.renames import successors_of
 from momlint.comparison.versions import OpenedFiles
 from momlint.findings import Finding, Position, Problem, Severity, Span

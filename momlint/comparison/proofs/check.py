@@ -29,7 +29,7 @@ from momlint.checking.results import FileResult, add_problem, guarded
 from momlint.checking.suppressions import configured_severity, selectors_of
 from momlint.checking.units import units_of
 from momlint.checking.verdict import enforced_severities
-from momlint.comparison.proofs.routes import PROOF_LOST, Losses, losses_between, may_have_lost
+from momlint.comparison.proofs.verdicts import PROOF_LOST, Losses, losses_between, may_have_lost
 from momlint.comparison.versions import OpenedFiles
 from momlint.findings import Finding, Problem, Severity, Span
 from momlint.findings.census import WorkloadOutcome

@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from momlint.answers.records import ANSWER_SECONDS
 from momlint.base.clock import limited
 from momlint.base.errors import TooLarge
-from momlint.base.phrasing import counted, joined, listed, phrase
+from momlint.base.phrasing import listed, phrase
 from momlint.base.rule_files import traits_of
 from momlint.base.steps import Meter
 from momlint.checking.advice.trials import Comparison, key_of
@@ -30,12 +30,13 @@ from momlint.checking.merging import reported_alone
 from momlint.checking.precedence import identity_of
 from momlint.checking.results import FileResult, make_finding
 from momlint.checking.suppressions import configured_severity
+from momlint.comparison.proofs.verdicts import PROOF_LOST
 from momlint.comparison.renames import Renames, successors_of
 from momlint.findings import Finding, Problem, Related, Severity, Span
 from momlint.findings.catalogue import selector_of
 from momlint.findings.change_records import FailureScenario, RouteLoss
 from momlint.findings.root_causes import LostProof
-from momlint.findings.verdict import REQUIRED, STATED, Property, PropertyState, RequirementState, State, Status, Verdict
+from momlint.findings.verdict import REQUIRED, Property
 from momlint.model.topology.service_levels import default_tolerate
 
 if TYPE_CHECKING:
@@ -51,10 +52,6 @@ _HELP: Final[dict[LossKind, str]] = {
     "repeated": "remove the further path; if the subscribers discard repeats, give the entry `duplicates: allow`",
     "leaked": "narrow the filter that lets the messages through",
 }
-
-PROOF_LOST: Final = "MOM858"
-#: A claim in one of these states is not lost. An undecided check has its own finding and exit code.
-_KEPT: Final = (State.HOLDS, State.UNDECIDED)
 
 #: The comparison of one topology ends after the failure in which it reaches this many steps.
 _MAX_STEPS: Final = 3_000_000
@@ -199,58 +196,6 @@ def _message_of(loss: RouteLoss) -> str:
     if loss.kind == "repeated":
         return phrase("route-repeated", topic=topic, source=loss.source, destination=loss.destination, when=when)
     return phrase("route-leaked", topic=topic, source=loss.source, destination=loss.destination, when=when)
-
-
-class Losses(NamedTuple):
-    """The requirements and the properties that a change takes from a proof, in their new states."""
-
-    requirements: Sequence[RequirementState] = ()
-    properties: Sequence[PropertyState] = ()
-
-    @property
-    def claims(self) -> list[RequirementState | PropertyState]:
-        """Return them all."""
-        return [*self.requirements, *self.properties]
-
-    @property
-    def subject(self) -> str:
-        """Name the requirements, or else the properties, as in "`orders` and 2 more requirements"."""
-        topics = [*dict.fromkeys(requirement.topic for requirement in self.requirements)]
-        if len(topics) > 1:
-            return f"`{topics[0]}` and {counted(len(topics) - 1, 'more requirement')}"
-        if topics:
-            return f"the requirement `{topics[0]}`"
-        return joined([entry.name.replace("-", " ") for entry in self.properties])
-
-
-def may_have_lost(verdict: Verdict) -> bool:
-    """Return whether a topology file states a promise, and something in its verdict does not hold."""
-    states_promise = bool(verdict.requirements) or any(entry.name in STATED for entry in verdict.properties)
-    claims: list[RequirementState | PropertyState] = [*verdict.requirements, *verdict.properties]
-    return states_promise and any(claim.state not in _KEPT for claim in claims)
-
-
-def losses_between(old: Verdict, new: Verdict) -> Losses:
-    """Return what held in the `old` verdict and no longer does. If that was a proof, new claims count too."""
-    was_proved = old.status is Status.PROVED
-    held_topics: dict[str, bool] = {}
-    for requirement in old.requirements:
-        held_topics[requirement.topic] = held_topics.get(requirement.topic, True) and requirement.state is State.HOLDS
-    held_properties = {entry.name: entry.state is State.HOLDS for entry in old.properties}
-
-    requirements = []
-    # One finding may stand for an old duplicate and a new one. The comparison of routes then finds the new one.
-    had_duplicates = not held_properties.get(Property.DUPLICATE_FREEDOM, True)
-    for requirement in new.requirements:
-        if had_duplicates and requirement.has_only_duplicates:
-            continue
-        if requirement.state not in _KEPT and held_topics.get(requirement.topic, was_proved):
-            requirements.append(requirement)
-    properties = []
-    for entry in new.properties:
-        if entry.state not in _KEPT and held_properties.get(entry.name, was_proved):
-            properties.append(entry)
-    return Losses(requirements, properties)
 
 
 class Version(NamedTuple):

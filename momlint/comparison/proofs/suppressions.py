@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from momlint.base.phrasing import phrase
 from momlint.checking.suppressions import FindingFilter, comments_on, with_severity
 from momlint.checking.verdict import enforced_severities
-from momlint.comparison.proofs.routes import PROOF_LOST
+from momlint.comparison.proofs.verdicts import PROOF_LOST
 from momlint.comparison.renames import Renames, successors_of
 from momlint.findings import Finding, Problem, Severity, Span
 from momlint.findings.catalogue import selector_of

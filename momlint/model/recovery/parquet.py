@@ -21,7 +21,7 @@ from numpy.typing import NDArray
 
 from momlint.base.access import open_regular
 from momlint.base.phrasing import phrase
-from momlint.model.recovery.csv import (
+from momlint.model.recovery.columns import (
     COLUMNS,
     EXCEPT,
     INSTALL,

@@ -18,7 +18,8 @@ from numpy.typing import NDArray
 from momlint.base.access import Access, read_regular
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Problem
-from momlint.model.recovery.csv import RecoveryProblem, TableNames, Unreadable, is_parquet, problem_of, read_csv
+from momlint.model.recovery.columns import RecoveryProblem, TableNames, Unreadable, is_parquet, problem_of
+from momlint.model.recovery.csv import read_csv
 from momlint.model.recovery.defaults import expand_defaults
 from momlint.model.recovery.parquet import Fetched, pieces_of, read_held, read_parquet, read_stream
 from momlint.model.routed.excerpt import Excerpt, RowGroup

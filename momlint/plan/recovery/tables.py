@@ -33,7 +33,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from momlint.base.progress import announce_step
-from momlint.model.recovery.csv import DEFAULT
+from momlint.model.recovery.columns import DEFAULT
 from momlint.model.recovery.defaults import LEAST_SAVING, condense, table_with_defaults
 from momlint.model.routed.overlay import NO_HOP, Keys, Overlay
 from momlint.model.routed.recovery_tables import RecoveryTable

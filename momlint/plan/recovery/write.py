@@ -25,7 +25,7 @@ from momlint.base.errors import UsageError
 from momlint.base.escaping import printable
 from momlint.base.progress import announce_step
 from momlint.base.writing import atomic_replacement
-from momlint.model.recovery.csv import DEFAULT, INSTALL, VERSION_COLUMN, why_no_parquet
+from momlint.model.recovery.columns import DEFAULT, INSTALL, VERSION_COLUMN, why_no_parquet
 from momlint.model.routed.arrays import complement, gather, ramp, starts_of
 from momlint.model.routed.overlay import NO_HOP
 from momlint.model.routed.recovery_tables import RecoveryTable

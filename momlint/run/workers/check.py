@@ -18,7 +18,7 @@ from momlint.run.workers.choose import FEW_UNITS, expected_seconds, reading_seco
 from momlint.run.workers.divided import DividedCheck, check_divided
 from momlint.run.workers.files import CheckBytes, CheckFiles, has_tables_for_spark, read_files, without_unused_sources
 from momlint.run.workers.pool import ChildSupervisor, Serial, ShardLimits
-from momlint.run.workers.spark_executor import ShufflingRunner
+from momlint.run.workers.spark_shuffles import ShufflingRunner
 from momlint.run.workers.work import DIVIDE_FROM_SECONDS
 from momlint.source.workspace import Workspace
 

@@ -24,8 +24,8 @@ from momlint.base.read_cache import once_per_run
 from momlint.model.units import Unit, file_count, first_file
 from momlint.prove.options import EngineChoice
 from momlint.run.workers.pool import DEADLINE, ChildSupervisor, Processes, Serial, ShardLimits
-from momlint.run.workers.spark_executor import RemoteTable, ShuffleJob, ShuffleResult
 from momlint.run.workers.spark_session import master_url
+from momlint.run.workers.spark_shuffles import RemoteTable, ShuffleJob, ShuffleResult
 from momlint.run.workers.work import Fetch, Runner, UnitFault, Work
 
 if TYPE_CHECKING:

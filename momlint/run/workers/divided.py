@@ -50,7 +50,7 @@ from momlint.run.workers.routed_jobs import (
     whole_timings,
     whole_verdict,
 )
-from momlint.run.workers.spark_executor import RemoteTable, ShuffleJob, ShuffleResult, ShufflingRunner
+from momlint.run.workers.spark_shuffles import RemoteTable, ShuffleJob, ShuffleResult, ShufflingRunner
 from momlint.run.workers.work import (
     BLOCK_SECONDS,
     DIVIDE_FROM_SECONDS,

@@ -20,7 +20,7 @@ import pyarrow as pa
 
 from momlint.base.errors import InternalError, UsageError
 from momlint.base.phrasing import phrase
-from momlint.model.recovery.csv import COLUMNS, EXCEPT
+from momlint.model.recovery.columns import COLUMNS, EXCEPT
 from momlint.model.recovery.parquet import Fetched
 from momlint.run.workers import spark_bootstrap, spark_columns
 from momlint.run.workers.files import Sources, sources_of
@@ -31,11 +31,6 @@ from momlint.run.workers.spark_executor import (
     SHARD_RUN,
     SHARD_RUNS,
     DescribeWorkers,
-    PackedStage,
-    RemoteTable,
-    ShuffleJob,
-    ShuffleResult,
-    SparkRows,
     StageData,
     WorkerEnvironment,
     packed_momlint,
@@ -50,6 +45,7 @@ from momlint.run.workers.spark_session import (
     session_for,
     text_of,
 )
+from momlint.run.workers.spark_shuffles import PackedStage, RemoteTable, ShuffleJob, ShuffleResult, SparkRows
 from momlint.run.workers.work import Work, make_shards, new_key, planned_workers
 
 if TYPE_CHECKING:

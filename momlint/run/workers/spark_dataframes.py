@@ -21,18 +21,10 @@ import pyarrow as pa
 from momlint.base.errors import UsageError
 from momlint.base.table_limit import MAX_ROWS
 from momlint.run.workers.pool import unpacked
-from momlint.run.workers.spark_executor import (
-    ANSWER,
-    RECORD_SCHEMA,
-    STOP,
-    RemoteTable,
-    ShuffleJob,
-    ShuffleResult,
-    SparkRows,
-    Stop,
-)
+from momlint.run.workers.spark_executor import RECORD_SCHEMA
 from momlint.run.workers.spark_progress import ShardRun
 from momlint.run.workers.spark_session import first_line, text_of
+from momlint.run.workers.spark_shuffles import ANSWER, STOP, RemoteTable, ShuffleJob, ShuffleResult, SparkRows, Stop
 from momlint.source.given_tables import GivenTable
 from momlint.source.parquet_files import InvalidParquet, log_around
 from momlint.source.parquet_table import batch_of, columns_of

@@ -75,7 +75,7 @@ from momlint.checking.large_tables.slices import (
 from momlint.model.topology.files import is_address
 from momlint.run.workers.bridged_jobs import undecided_slice
 from momlint.run.workers.pool import unpacked
-from momlint.run.workers.spark_executor import (
+from momlint.run.workers.spark_shuffles import (
     CHUNK,
     PackedStage,
     Record,

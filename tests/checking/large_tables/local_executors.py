@@ -8,7 +8,7 @@ from urllib.parse import quote
 from momlint.prove.interface import FleetServices
 from momlint.run.workers import spark_large_tables
 from momlint.run.workers.pool import unpacked
-from momlint.run.workers.spark_executor import ANSWER, CHUNK, STOP, Record, RunStage, ShuffleResult, SparkRows
+from momlint.run.workers.spark_shuffles import ANSWER, CHUNK, STOP, Record, RunStage, ShuffleResult, SparkRows
 
 
 class LocalExecutors:

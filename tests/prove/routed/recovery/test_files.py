@@ -14,7 +14,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from momlint.base.errors import UsageError
-from momlint.model.recovery.csv import RecoveryProblem
+from momlint.model.recovery.columns import RecoveryProblem
 from momlint.model.recovery.read import RecoveryFile, read_recovery
 from momlint.model.routed.recovery_tables import RecoveryTable, table_of_rows
 from momlint.model.topology import load_source
