@@ -1,7 +1,8 @@
 """The command line. `main` is the entry point, and imports other modules only when a command needs them.
 
 `momlint.cli.commands` declares the commands and their options. The other subpackages implement them, grouped by job.
-The modules at this level are shared, such as `momlint.cli.console` for output. Start with `momlint.cli.app`.
+`plan` and `simulate` have a module each. The remaining modules at this level are shared, such as `console` for output.
+Start with `momlint.cli.app`.
 """
 
 from __future__ import annotations

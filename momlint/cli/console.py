@@ -1,6 +1,7 @@
-"""Write to standard output and standard error, detect terminals and show progress.
+"""Writes to standard output and standard error, and detects terminals.
 
-Estimate the remaining time of a step from its progress messages.
+`Progress` shows the current step of a long run. `Estimate` derives the step's remaining time from its progress
+messages.
 """
 
 from __future__ import annotations

@@ -1,13 +1,8 @@
 """Implements ``momlint plan``: generates failure scenarios and recovery tables for the tolerated failures.
 
-Writes a plan into the text of its topology file.
-
-Only ``recovery``, ``planned`` and the scenarios that ``plan`` has added change. A comment in the tables stays with its
-route, or else moves to its broker or to the start of the tables.
-
-Formats a plan as sections of a topology file. Scenarios that the file has at the top level stay there.
-
-Keeps ``plan --in-place`` from replacing a proved topology file with one that is not proved.
+`PlanSections` formats a plan as sections of a topology file. Scenarios that the file has at the top level stay there.
+With ``--in-place``, `with_plan` writes the sections into the file's text. `ProofGuard` keeps it from replacing a proved
+file with one that is not proved.
 """
 
 from __future__ import annotations
@@ -436,7 +431,11 @@ def _require_valid(topology: Topology, file: str, unread: bool) -> None:
 
 
 def with_plan(data: bytes, document: Document, number: int, plan: PlanSections) -> bytes:
-    """Return a file's content with a plan in its `document`, which has the index `number`. Raise `UsageError`."""
+    """Return a file's content with a plan in its `document`, which has the index `number`. Raise `UsageError`.
+
+    Only ``recovery``, ``planned`` and the scenarios that ``plan`` has added change. A comment in the tables stays with
+    its route, or else moves to its broker or to the start of the tables.
+    """
     try:
         patches = Patches(data)
     except Unpatchable as error:

@@ -1,8 +1,7 @@
-"""Adds shared options to a command, and collects their values in `Arguments` or `ReadingOptions`.
+"""Defines the arguments and options that several commands share, with their shell completion.
 
-Defines the arguments and options that several commands share.
-
-Provides shell completion for rule codes, rule names and option values.
+`takes` adds shared options to a command, and collects their values in `Arguments` or `ReadingOptions`. The shell
+completes rule codes, rule names and option values.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Implements ``momlint render --to compose``: proves a design, and writes its brokers' files to a folder.
 
-Words what ``momlint render --to compose`` has written, or why it has written nothing.
+The command then lists what it has written, or explains why it has written nothing.
 """
 
 from __future__ import annotations

@@ -6,10 +6,6 @@ check. Only this module imports networkx.
 Nodes keep ``address``, ``site``, ``processing_ms`` and ``availability``. Nodes with equal labels get their id as a
 suffix, as in ``Marlow #2``. The edge attribute ``link`` becomes the ``id``, and two opposite edges with the same
 ``link`` become one two-way link. The result requires delivery between all brokers.
-
-Rewrites GraphML as one flat graph with explicit values.
-
-networkx applies no default of a key, makes a node of each frame, and skips most nested graphs.
 """
 
 from __future__ import annotations
@@ -52,6 +48,66 @@ LINK_ID: Final = "link"
 _NOT_XML = re.compile("[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 
 
+# Import
+
+
+def read_topology(data: bytes, label: str | None = None) -> ImportedGraph:
+    """Parse GraphML or node-link JSON, detecting the format from the first character.
+
+    `label` is the node attribute to use as the broker name, instead of the node id. Raises `UsageError` for invalid
+    input.
+    """
+    text = data.removeprefix(b"\xef\xbb\xbf").lstrip()
+    graph = _from_json(data) if text[:1] in (b"{", b"[") else _from_graphml(data)
+    return _topology(graph, label)
+
+
+def topology_text(topology: ImportedGraph, name: str) -> Iterator[str]:
+    """Yield the text of a topology file with shortest-path routing, in chunks."""
+    yield f"momlint: 1\nname: {masked_yaml_name(name)}\nbrokers:\n"
+    for broker, attributes in topology.brokers.items():
+        yield f"  {yaml_name(broker)}:{_flow(attributes, ' {', '}')}\n"
+    if topology.links:
+        yield "links:\n"
+    for link in topology.links:
+        ends = (yaml_name(link.tail), yaml_name(link.head))
+        yield "  - {"
+        if link.id is not None:
+            yield f"id: {masked_yaml_name(link.id)}, "
+        yield "from: {}, to: {}".format(*ends) if link.one_way else "between: [{}, {}]".format(*ends)
+        yield f"{_flow(link.numbers, ', ', '')}}}\n"
+    yield "routing: {protocol: shortest-path}\n"
+
+
+# Export
+
+
+def graphml(topology: ResolvedTopology) -> str:
+    """Return the brokers and links as GraphML that `read_topology` can read back.
+
+    If any link is one-way, the graph is directed and each two-way link becomes two edges with the same ``link``
+    attribute. Raises `UsageError` if a name contains characters that XML forbids.
+    """
+    import networkx as nx
+
+    directed = any(link.one_way for link in topology.links)
+    graph: nx.Graph[str] = nx.MultiDiGraph() if directed else nx.MultiGraph()
+    names = [_xml(broker.id) for broker in topology.brokers]
+    for name, broker in zip(names, topology.brokers, strict=True):
+        texts = {key: _xml(text) for key in BROKER_TEXTS if (text := getattr(broker, key)) is not None}
+        graph.add_node(name, **_attributes(broker, "processing_ms", texts))
+    for link in topology.links:
+        attributes = _attributes(link, "latency_ms", {LINK_ID: _xml(link.id), "cost": float(link.cost)})
+        tail, head = names[link.tail], names[link.head]
+        graph.add_edge(tail, head, **attributes)
+        if directed and not link.one_way:
+            graph.add_edge(head, tail, **attributes)
+    stream = io.BytesIO()
+    # Avoid `write_graphml`, whose output changes if lxml is installed.
+    nx.write_graphml_xml(graph, stream, named_key_ids=True)
+    return stream.getvalue().decode("utf-8").rstrip("\n") + "\n"
+
+
 @dataclass(slots=True)
 class _Link:
     tail: str
@@ -67,20 +123,6 @@ class ImportedGraph:
 
     brokers: dict[str, dict[str, str | float]] = field(default_factory=dict)
     links: list[_Link] = field(default_factory=list)
-
-
-# Import
-
-
-def read_topology(data: bytes, label: str | None = None) -> ImportedGraph:
-    """Parse GraphML or node-link JSON, detecting the format from the first character.
-
-    `label` is the node attribute to use as the broker name, instead of the node id. Raises `UsageError` for invalid
-    input.
-    """
-    text = data.removeprefix(b"\xef\xbb\xbf").lstrip()
-    graph = _from_json(data) if text[:1] in (b"{", b"[") else _from_graphml(data)
-    return _topology(graph, label)
 
 
 def _from_graphml(data: bytes) -> nx.Graph[Any]:
@@ -263,23 +305,6 @@ def _first_line(error: Exception) -> str:
     return lines[0][:200] if lines else type(error).__name__
 
 
-def topology_text(topology: ImportedGraph, name: str) -> Iterator[str]:
-    """Yield the text of a topology file with shortest-path routing, in chunks."""
-    yield f"momlint: 1\nname: {masked_yaml_name(name)}\nbrokers:\n"
-    for broker, attributes in topology.brokers.items():
-        yield f"  {yaml_name(broker)}:{_flow(attributes, ' {', '}')}\n"
-    if topology.links:
-        yield "links:\n"
-    for link in topology.links:
-        ends = (yaml_name(link.tail), yaml_name(link.head))
-        yield "  - {"
-        if link.id is not None:
-            yield f"id: {masked_yaml_name(link.id)}, "
-        yield "from: {}, to: {}".format(*ends) if link.one_way else "between: [{}, {}]".format(*ends)
-        yield f"{_flow(link.numbers, ', ', '')}}}\n"
-    yield "routing: {protocol: shortest-path}\n"
-
-
 def _flow(attributes: Mapping[str, str | float], before: str, after: str) -> str:
     if not attributes:
         return ""
@@ -289,35 +314,6 @@ def _flow(attributes: Mapping[str, str | float], before: str, after: str) -> str
         for key, value in attributes.items()
     )
     return before + ", ".join(written) + after
-
-
-# Export
-
-
-def graphml(topology: ResolvedTopology) -> str:
-    """Return the brokers and links as GraphML that `read_topology` can read back.
-
-    If any link is one-way, the graph is directed and each two-way link becomes two edges with the same ``link``
-    attribute. Raises `UsageError` if a name contains characters that XML forbids.
-    """
-    import networkx as nx
-
-    directed = any(link.one_way for link in topology.links)
-    graph: nx.Graph[str] = nx.MultiDiGraph() if directed else nx.MultiGraph()
-    names = [_xml(broker.id) for broker in topology.brokers]
-    for name, broker in zip(names, topology.brokers, strict=True):
-        texts = {key: _xml(text) for key in BROKER_TEXTS if (text := getattr(broker, key)) is not None}
-        graph.add_node(name, **_attributes(broker, "processing_ms", texts))
-    for link in topology.links:
-        attributes = _attributes(link, "latency_ms", {LINK_ID: _xml(link.id), "cost": float(link.cost)})
-        tail, head = names[link.tail], names[link.head]
-        graph.add_edge(tail, head, **attributes)
-        if directed and not link.one_way:
-            graph.add_edge(head, tail, **attributes)
-    stream = io.BytesIO()
-    # Avoid `write_graphml`, whose output changes if lxml is installed.
-    nx.write_graphml_xml(graph, stream, named_key_ids=True)
-    return stream.getvalue().decode("utf-8").rstrip("\n") + "\n"
 
 
 def _attributes(element: Broker | Link, delay: str, own: Mapping[str, str | float]) -> dict[str, str | float]:
@@ -336,6 +332,8 @@ def plain_graphml(data: bytes) -> bytes:
     """Return an equivalent document without defaults and nested graphs. `data` must be XML without a DOCTYPE.
 
     Raise `UsageError` if the document has several graphs.
+
+    networkx needs this form. It applies no default of a key, makes a node of each frame, and skips most nested graphs.
     """
     root = ElementTree.fromstring(data)
     graphs = root.findall("{*}graph")

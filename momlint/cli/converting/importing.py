@@ -1,10 +1,7 @@
 """Implements ``momlint import``: converts broker configuration or a graph file to a topology file.
 
-Writes the links of NATS clusters, MirrorMaker and RabbitMQ in the terms of their product.
-
-That replaces a link for each pair of NATS servers and direction, and the filters that MirrorMaker adds by itself. The
-result is used only if linking it gives the same links as the configuration files. Imports between accounts, streams,
-mappings and other replication policies therefore keep the long form. RabbitMQ's links keep it too, and gain a ``kind``.
+`kind_lines` writes the links of NATS clusters, MirrorMaker and RabbitMQ in the terms of their product. The `graphml`
+module reads the graph files.
 """
 
 from __future__ import annotations
@@ -188,7 +185,13 @@ class _Entry(NamedTuple):
 
 
 def kind_lines(joined: Lowered, quote: Quote) -> KindLines | None:
-    """Return the links of a network in the terms of its product, or None if those cannot state them."""
+    """Return the links of a network in the terms of its product, or None if those cannot state them.
+
+    These lines replace a link for each pair of NATS servers and direction, and the filters that MirrorMaker adds by
+    itself. They are used only if linking them gives the same links as the configuration files. Imports between
+    accounts, streams, mappings and other replication policies therefore keep the long form. RabbitMQ's links keep it
+    too, and gain a ``kind``.
+    """
     products = {broker.kind for broker in joined.network.brokers.values()}
     for kind in LINK_KINDS.values():
         if kind.keeps_filters and products == {kind.product}:

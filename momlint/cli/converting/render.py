@@ -26,8 +26,6 @@ Only ``smv`` has specifications. They take momlint's own results for filters, re
 - They omit a part of a publication that never arrives, for which MOM803 is a warning.
 - A topic that grows without limit becomes ``too_long`` and stops. NuSMV's answer about such a topic means nothing.
 - Above 1,000,000 forwarding steps, they keep two twins of each kind. ``render`` refuses what is then still too large.
-
-Names the requirements of a topology that a rendered model does not check.
 """
 
 from __future__ import annotations

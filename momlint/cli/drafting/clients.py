@@ -1,8 +1,7 @@
 """Adds client applications to the entries of ``momlint init --requirements``.
 
-A client is added only if its settings show or suggest whether it reads or writes a topic.
-
-Explains which clients and topics a draft omits, and which of its directions are inferred.
+A client is added only if its settings show or suggest whether it reads or writes a topic. Remarks in the draft explain
+which clients and topics it omits, and which of its directions are inferred.
 """
 
 from __future__ import annotations

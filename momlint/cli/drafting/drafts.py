@@ -1,6 +1,6 @@
-"""Turns the requirements of a draft that the check does not prove into comments, so that the saved draft passes.
+"""Holds the requirements that ``momlint init`` drafts, and checks them before they are saved.
 
-Holds the requirements that ``momlint init`` drafts, and checks them before they are saved.
+A requirement that the check does not prove becomes a comment, so that the saved draft passes.
 """
 
 from __future__ import annotations

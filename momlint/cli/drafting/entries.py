@@ -1,10 +1,8 @@
-"""Shortens the entries of ``momlint init --requirements`` with patterns for series of similar brokers.
+"""Writes the entries of ``topics`` for ``momlint init``, and folds those of similar brokers into patterns.
 
 For example, ``line1`` and ``line2`` become ``line*``, and entries that differ only in a site's name become one entry
 with ``for_each``. The folded entries require exactly what the given ones do. ``min_matches`` makes the check fail if a
 pattern later matches fewer brokers.
-
-Writes the entries of ``topics`` for ``momlint init``.
 """
 
 from __future__ import annotations

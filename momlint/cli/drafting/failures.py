@@ -1,20 +1,11 @@
-"""Find the failures and restarts that a deployment survives today, for ``momlint init --requirements``.
+"""Drafts the failures and restarts that a deployment survives today, for ``momlint init --requirements``.
 
 The draft gets an entry for each store that survives, and the strongest ``tolerate`` that all entries meet. Each
 candidate is written as a topology file and checked, so the result passes ``momlint check``.
 
-Draft the ``failures`` section of ``momlint init``, so that a later check notices a lost standby address or link.
-
-Suppose that a bridge lists the addresses ``hub1, hub2``. The draft gets a scenario ``hub1-down``, and a ``takeover``
-that moves the clients of ``hub1`` to ``hub2``. If someone removes the second address, the check of that scenario fails.
-The ``takeover`` is necessary: without it, a scenario exempts every route that it disconnects.
-
-If some connections of the failed broker have no standby, the scenario also lists them as failed. They are down anyway,
-and listing them exempts their routes. A small topology with redundant links also gets ``tolerate``.
-
-Finds whether a deployment survives a machine, a zone and a drain today, for ``momlint init --requirements``.
-
-Explains why ``momlint init`` does not mark some entries as durable.
+- `with_failover` adds scenarios, so that a later check notices a lost standby address or link.
+- `with_domains` tries the loss of a machine, the loss of a zone and a drain.
+- `with_outage_remarks` explains why some entries are not marked as durable.
 """
 
 from __future__ import annotations
@@ -61,6 +52,117 @@ def with_survivors(flows: Sequence[DraftedTopic], topologies: Sequence[Topology]
     return draft
 
 
+def with_durability(draft: Requirements, trial: DraftChecker) -> Requirements:
+    """Mark the entries as durable that cross a link, and survive its outages and the tolerated restarts."""
+    candidates = [
+        entry for entry in draft.entries if len(entry.brokers) > 1 and not (entry.is_durable or entry.message)
+    ]
+    return _marked(draft, candidates, trial, restarts=draft.restarts)
+
+
+def with_remaining_durability(draft: Requirements, trial: DraftChecker) -> Requirements:
+    """Mark the entries as durable that name clients, or that need the ``takeover`` of the finished draft."""
+    candidates = {
+        entry: entry._replace(is_durable=True)
+        for entry in draft.entries
+        if not (entry.is_durable or entry.message)
+        and (entry.writers or entry.readers or (draft.takeover and len(entry.brokers) > 1))
+    }
+    held = {*trial.holding(draft._replace(entries=[*candidates.values()]))}
+    entries = [candidates[entry] if candidates.get(entry) in held else entry for entry in draft.entries]
+    return draft._replace(entries=entries)
+
+
+def with_failover(draft: Requirements, topologies: Sequence[Topology], trial: DraftChecker) -> Requirements:
+    """Add the failures that all the entries survive today.
+
+    Suppose that a bridge lists the addresses ``hub1, hub2``. The draft gets a scenario ``hub1-down``, and a
+    ``takeover`` that moves the clients of ``hub1`` to ``hub2``. If someone removes the second address, the check of
+    that scenario fails. The ``takeover`` is necessary: without it, a scenario exempts every route that it disconnects.
+
+    If some connections of the failed broker have no standby, the scenario also lists them as failed. They are down
+    anyway, and listing them exempts their routes. A small topology with redundant links also gets ``tolerate``.
+    """
+    bridged = [topology for topology in topologies if topology.protocol == "relay"]
+    if not draft.entries:
+        return draft
+    outages = _outages(bridged, draft.entries)
+    may_tolerate = [key for key in ("brokers", "links") if not getattr(draft, key) and _has_redundancy(bridged, key)]
+    if not outages and not may_tolerate:
+        return draft
+    # Only the entries that are proved without a failure must survive one. Incomplete input may prevent the others.
+    proved = {*trial.holding(draft)}
+    before = draft
+
+    def holds(candidate: Requirements) -> bool:
+        return proved <= {*trial.holding(candidate)} and not trial.adds_findings(before, candidate)
+
+    # Add the outages that the entries survive. Retry the others with their stranded connections listed as failed.
+    draft, failing_outages = _extended(draft, outages, _with_outage, holds)
+    narrowed = [
+        outage._replace(failed=(*outage.failed, *outage.stranded)) for outage in failing_outages if outage.stranded
+    ]
+    draft, impossible = _extended(draft, narrowed, _with_outage, holds)
+    for outage in (*impossible, *(outage for outage in failing_outages if not outage.stranded)):
+        brokers = listed([*outage.takeover], _MAX_NAMED)
+        draft = draft.leaving(f"The standby addresses that replace {brokers}. The check of that failure fails today.")
+    for key in may_tolerate:
+        candidate = draft._replace(links=1) if key == "links" else draft._replace(brokers=1)
+        if proved and holds(candidate):
+            draft = candidate
+    return draft
+
+
+def with_domains(draft: Requirements, topologies: Sequence[Topology], trial: DraftChecker) -> Requirements:
+    """Add those of ``machines``, ``zones`` and ``drains`` under which every proved entry stays proved."""
+    clusters = (cluster for topology in topologies for cluster in topology.clusters)
+    if not any(cluster.placement is not None and len(cluster.members) > 1 for cluster in clusters):
+        return draft
+    # Each key is checked on its own, so the trials need no other failures.
+    plain = Requirements(draft.entries, colours=draft.colours, takeover=draft.takeover)
+    proved = {*trial.holding(plain)}
+    if not proved:
+        return draft
+
+    def holds(key: str, fewest_zones: int = 0) -> bool:
+        candidate = plain._replace(domains=(key,), fewest_zones=fewest_zones)
+        return proved <= {*trial.holding(candidate)} and not trial.adds_findings(plain, candidate)
+
+    draft = draft._replace(domains=tuple(filter(holds, ("machines", "zones", "drains"))))
+    if "zones" in draft.domains or not holds("zones", _USUAL_ZONES):
+        return draft
+    return draft.leaving(
+        f"The loss of a zone. If the nodes lie in at least {_USUAL_ZONES} zones, add `zones: 1` to `tolerate` and "
+        f"`domains: {{zones: {_USUAL_ZONES}}}` to `failures`."
+    )
+
+
+def with_outage_remarks(draft: Requirements, trial: DraftChecker) -> Requirements:
+    """Add a remark about the entries that cross a link and are not durable, with the causes that `check` would give."""
+    exposed = [entry for entry in labelled(draft.entries) if not entry.is_durable and _may_cross_link(entry)]
+    if not exposed:
+        return draft
+    durable = [entry._replace(is_durable=True) for entry in exposed]
+    report = trial.report(Requirements(durable, restarts=draft.restarts, takeover=draft.takeover))
+    by_cause: dict[object, list[Finding]] = defaultdict(list)
+    for finding in report.findings:
+        if Property.DURABILITY in finding.meaning.refutes:
+            by_cause[finding.code, fields_of(finding.phrase).get("why")].append(finding)
+    if not by_cause:
+        exposed = [entry for entry in exposed if len(entry.brokers) > 1]
+    if not exposed:
+        return draft
+    keys = listed([entry.key for entry in exposed], _MAX_NAMED)
+    sentences = [f"The messages of {keys} during an outage."]
+    for first, *others in [*by_cause.values()][:_MAX_NAMED]:
+        if first.message.isprintable() and DraftedTopic(first.message, ()).is_writable:
+            more = f" (and {counted(len(others), 'similar case')})" if others else ""
+            sentences.append(f"{first.message[0].upper()}{first.message[1:]}{more}.")
+    if not by_cause:
+        sentences.append("momlint cannot prove that they are kept.")
+    return draft.leaving(" ".join(sentences))
+
+
 def _with_failures(
     draft: Requirements, flows: Sequence[DraftedTopic], replicated: Sequence[DraftedTopic], trial: DraftChecker
 ) -> Requirements:
@@ -81,27 +183,6 @@ def _with_restarts(draft: Requirements, trial: DraftChecker) -> Requirements:
     """Mark the entries that survive every outage and restart as durable."""
     marked = _marked(draft, draft.entries, trial, restarts=1)
     return marked._replace(restarts=int(any(entry.is_durable for entry in marked.entries)))
-
-
-def with_durability(draft: Requirements, trial: DraftChecker) -> Requirements:
-    """Mark the entries as durable that cross a link, and survive its outages and the tolerated restarts."""
-    candidates = [
-        entry for entry in draft.entries if len(entry.brokers) > 1 and not (entry.is_durable or entry.message)
-    ]
-    return _marked(draft, candidates, trial, restarts=draft.restarts)
-
-
-def with_remaining_durability(draft: Requirements, trial: DraftChecker) -> Requirements:
-    """Mark the entries as durable that name clients, or that need the ``takeover`` of the finished draft."""
-    candidates = {
-        entry: entry._replace(is_durable=True)
-        for entry in draft.entries
-        if not (entry.is_durable or entry.message)
-        and (entry.writers or entry.readers or (draft.takeover and len(entry.brokers) > 1))
-    }
-    held = {*trial.holding(draft._replace(entries=[*candidates.values()]))}
-    entries = [candidates[entry] if candidates.get(entry) in held else entry for entry in draft.entries]
-    return draft._replace(entries=entries)
 
 
 def _marked(
@@ -207,38 +288,6 @@ class _Addresses(NamedTuple):
     other: str
 
 
-def with_failover(draft: Requirements, topologies: Sequence[Topology], trial: DraftChecker) -> Requirements:
-    """Add the failures that all the entries survive today."""
-    bridged = [topology for topology in topologies if topology.protocol == "relay"]
-    if not draft.entries:
-        return draft
-    outages = _outages(bridged, draft.entries)
-    may_tolerate = [key for key in ("brokers", "links") if not getattr(draft, key) and _has_redundancy(bridged, key)]
-    if not outages and not may_tolerate:
-        return draft
-    # Only the entries that are proved without a failure must survive one. Incomplete input may prevent the others.
-    proved = {*trial.holding(draft)}
-    before = draft
-
-    def holds(candidate: Requirements) -> bool:
-        return proved <= {*trial.holding(candidate)} and not trial.adds_findings(before, candidate)
-
-    # Add the outages that the entries survive. Retry the others with their stranded connections listed as failed.
-    draft, failing_outages = _extended(draft, outages, _with_outage, holds)
-    narrowed = [
-        outage._replace(failed=(*outage.failed, *outage.stranded)) for outage in failing_outages if outage.stranded
-    ]
-    draft, impossible = _extended(draft, narrowed, _with_outage, holds)
-    for outage in (*impossible, *(outage for outage in failing_outages if not outage.stranded)):
-        brokers = listed([*outage.takeover], _MAX_NAMED)
-        draft = draft.leaving(f"The standby addresses that replace {brokers}. The check of that failure fails today.")
-    for key in may_tolerate:
-        candidate = draft._replace(links=1) if key == "links" else draft._replace(brokers=1)
-        if proved and holds(candidate):
-            draft = candidate
-    return draft
-
-
 def _extended(
     draft: Requirements,
     items: Sequence[T],
@@ -336,56 +385,6 @@ def _has_redundancy(topologies: Sequence[Topology], key: str) -> bool:
             # A failed connection does not move to a standby address.
             neighbours[other].update(brokers if key == "brokers" else brokers[:1])
     return 2 < len(neighbours) <= _MAX_TOLERATED and all(len(others) > 1 for others in neighbours.values())
-
-
-def with_domains(draft: Requirements, topologies: Sequence[Topology], trial: DraftChecker) -> Requirements:
-    """Add those of ``machines``, ``zones`` and ``drains`` under which every proved entry stays proved."""
-    clusters = (cluster for topology in topologies for cluster in topology.clusters)
-    if not any(cluster.placement is not None and len(cluster.members) > 1 for cluster in clusters):
-        return draft
-    # Each key is checked on its own, so the trials need no other failures.
-    plain = Requirements(draft.entries, colours=draft.colours, takeover=draft.takeover)
-    proved = {*trial.holding(plain)}
-    if not proved:
-        return draft
-
-    def holds(key: str, fewest_zones: int = 0) -> bool:
-        candidate = plain._replace(domains=(key,), fewest_zones=fewest_zones)
-        return proved <= {*trial.holding(candidate)} and not trial.adds_findings(plain, candidate)
-
-    draft = draft._replace(domains=tuple(filter(holds, ("machines", "zones", "drains"))))
-    if "zones" in draft.domains or not holds("zones", _USUAL_ZONES):
-        return draft
-    return draft.leaving(
-        f"The loss of a zone. If the nodes lie in at least {_USUAL_ZONES} zones, add `zones: 1` to `tolerate` and "
-        f"`domains: {{zones: {_USUAL_ZONES}}}` to `failures`."
-    )
-
-
-def with_outage_remarks(draft: Requirements, trial: DraftChecker) -> Requirements:
-    """Add a remark about the entries that cross a link and are not durable, with the causes that `check` would give."""
-    exposed = [entry for entry in labelled(draft.entries) if not entry.is_durable and _may_cross_link(entry)]
-    if not exposed:
-        return draft
-    durable = [entry._replace(is_durable=True) for entry in exposed]
-    report = trial.report(Requirements(durable, restarts=draft.restarts, takeover=draft.takeover))
-    by_cause: dict[object, list[Finding]] = defaultdict(list)
-    for finding in report.findings:
-        if Property.DURABILITY in finding.meaning.refutes:
-            by_cause[finding.code, fields_of(finding.phrase).get("why")].append(finding)
-    if not by_cause:
-        exposed = [entry for entry in exposed if len(entry.brokers) > 1]
-    if not exposed:
-        return draft
-    keys = listed([entry.key for entry in exposed], _MAX_NAMED)
-    sentences = [f"The messages of {keys} during an outage."]
-    for first, *others in [*by_cause.values()][:_MAX_NAMED]:
-        if first.message.isprintable() and DraftedTopic(first.message, ()).is_writable:
-            more = f" (and {counted(len(others), 'similar case')})" if others else ""
-            sentences.append(f"{first.message[0].upper()}{first.message[1:]}{more}.")
-    if not by_cause:
-        sentences.append("momlint cannot prove that they are kept.")
-    return draft.leaving(" ".join(sentences))
 
 
 def _may_cross_link(entry: DraftedTopic) -> bool:

@@ -1,9 +1,10 @@
-"""Draft the requirements for queues in ``momlint init``: those that topics enter, and those that links forward.
+"""Drafts the requirements for queues in ``momlint init``.
+
+They cover the queues that topics enter, the queues that links forward, and the streams that copy other streams, as a
+JetStream source or mirror does.
 
 A *probe* is a candidate entry with one filter, one publisher and one queue. `DraftChecker` checks all probes, and those
 that hold are merged into the draft. `Requirements.leaving` records what the draft does not protect.
-
-Finds the streams that copy other streams, as a JetStream source or mirror does, for ``momlint init``.
 """
 
 from __future__ import annotations
@@ -66,39 +67,6 @@ def with_bound_queues(draft: Requirements, topologies: Sequence[Topology], trial
     return draft._replace(entries=[*draft.entries, *_merged(held)])
 
 
-def _named(entries: Sequence[DraftedTopic]) -> str:
-    return listed(sorted({queue for entry in entries for _, queue in entry.queues}), _MAX_NAMED)
-
-
-def _probes(keys: Mapping[tuple[str, str], Sequence[str]], flows: Sequence[DraftedTopic]) -> Iterator[DraftedTopic]:
-    """Yield an entry for each filter and publisher whose messages may enter a queue."""
-    arriving: dict[str, list[DraftedTopic]] = defaultdict(list)
-    for flow in flows:
-        for broker in flow.subscribers:
-            arriving[broker].append(flow)
-    for (broker, queue), filters in sorted(keys.items()):
-        bound = [text for text in filters if not text.startswith(DEFAULT_EXCHANGE)]
-        sources = [(text, broker) for text in bound]
-        for flow in arriving[broker]:
-            # A flow may be narrower than a binding, or reach it under another name.
-            texts = [flow.filter] if flow.arrives_as else [*bound, flow.filter]
-            sources += ((text, publisher) for text in texts for publisher in flow.publishers if publisher != broker)
-        probes = (DraftedTopic(text, (publisher,), queues=((broker, queue),)) for text, publisher in sources)
-        yield from (probe for probe in probes if probe.is_writable)
-
-
-def _merged(probes: Sequence[DraftedTopic]) -> Iterator[DraftedTopic]:
-    """Join the queues of one filter that have the same publishers."""
-    publishers: dict[tuple[str, tuple[str, str]], list[str]] = defaultdict(list)
-    for probe in probes:
-        publishers[probe.key, probe.queues[0]] += probe.publishers
-    queues: dict[tuple[str, tuple[str, ...]], list[tuple[str, str]]] = defaultdict(list)
-    for (key, queue), names in publishers.items():
-        queues[key, tuple(sorted(names))].append(queue)
-    for (key, sources), shared_queues in sorted(queues.items()):
-        yield DraftedTopic(key, sources, queues=tuple(sorted(shared_queues)))
-
-
 def with_forwarded_queues(draft: Requirements, parts: Sequence[LoadedTopology], trial: DraftChecker) -> Requirements:
     """Add ``queues`` for the queues whose messages get from one broker to another."""
     patterns: dict[str, None] = {}
@@ -147,6 +115,39 @@ def with_forwarded_queues(draft: Requirements, parts: Sequence[LoadedTopology], 
         named = listed(wildcard_patterns, _MAX_NAMED)
         extended = extended.leaving(f"The other queues that match {named}. Replace the examples in `queues`.")
     return extended
+
+
+def _named(entries: Sequence[DraftedTopic]) -> str:
+    return listed(sorted({queue for entry in entries for _, queue in entry.queues}), _MAX_NAMED)
+
+
+def _probes(keys: Mapping[tuple[str, str], Sequence[str]], flows: Sequence[DraftedTopic]) -> Iterator[DraftedTopic]:
+    """Yield an entry for each filter and publisher whose messages may enter a queue."""
+    arriving: dict[str, list[DraftedTopic]] = defaultdict(list)
+    for flow in flows:
+        for broker in flow.subscribers:
+            arriving[broker].append(flow)
+    for (broker, queue), filters in sorted(keys.items()):
+        bound = [text for text in filters if not text.startswith(DEFAULT_EXCHANGE)]
+        sources = [(text, broker) for text in bound]
+        for flow in arriving[broker]:
+            # A flow may be narrower than a binding, or reach it under another name.
+            texts = [flow.filter] if flow.arrives_as else [*bound, flow.filter]
+            sources += ((text, publisher) for text in texts for publisher in flow.publishers if publisher != broker)
+        probes = (DraftedTopic(text, (publisher,), queues=((broker, queue),)) for text, publisher in sources)
+        yield from (probe for probe in probes if probe.is_writable)
+
+
+def _merged(probes: Sequence[DraftedTopic]) -> Iterator[DraftedTopic]:
+    """Join the queues of one filter that have the same publishers."""
+    publishers: dict[tuple[str, tuple[str, str]], list[str]] = defaultdict(list)
+    for probe in probes:
+        publishers[probe.key, probe.queues[0]] += probe.publishers
+    queues: dict[tuple[str, tuple[str, ...]], list[tuple[str, str]]] = defaultdict(list)
+    for (key, queue), names in publishers.items():
+        queues[key, tuple(sorted(names))].append(queue)
+    for (key, sources), shared_queues in sorted(queues.items()):
+        yield DraftedTopic(key, sources, queues=tuple(sorted(shared_queues)))
 
 
 def _example(pattern: str, number: int) -> str:

@@ -1,10 +1,7 @@
 """Implements ``momlint init --requirements``: prints a topology file with what works and survives today.
 
-Draft the entries of ``momlint init --requirements`` for links that select messages by their content.
-
-For example, an SNS subscription with the filter policy ``{"type": ["order"]}`` gets an entry with a sample message of
-that type. The destinations that no such entry covers get one entry without a message. A *fallback* link carries only
-dead letters, and is never required.
+This module drafts the entries for topics, also where links select messages by their content. `queues`, `clients` and
+`failures` add theirs, and `drafts` checks the result.
 """
 
 from __future__ import annotations
@@ -76,13 +73,6 @@ _INTRODUCTION = "# These flows work today. Remove those that you do not need.\n"
 _MAX_KEY_LENGTH = 100
 
 
-class _Sections(NamedTuple):
-    """The comments that open a document, and its requirements, which may be empty."""
-
-    remarks: str
-    body: str
-
-
 def requirements(path: str, name: str | None, reading: ReadingOptions) -> None:
     """Print a document for each deployment at `path`, or the ``topics`` for a topology file. Raises `UsageError`."""
     run = topologies.run_of([path], reading)
@@ -104,6 +94,20 @@ def requirements(path: str, name: str | None, reading: ReadingOptions) -> None:
     if documents and units:
         documents[0] = _saving_advice(path) + documents[0]
     write(_INTRODUCTION + "---\n".join([*dict.fromkeys(additions), *documents]))
+
+
+def from_brokers(name: str | None, reading: ReadingOptions, file: str = "topology.yaml") -> str | None:
+    """Return the text of the topology `file` for the brokers in the current folder, or None if there are none."""
+    run = topologies.run_of([os.curdir], reading)
+    with run.inputs.reading():
+        return _drafted_file(run, name, file)
+
+
+class _Sections(NamedTuple):
+    """The comments that open a document, and its requirements, which may be empty."""
+
+    remarks: str
+    body: str
 
 
 def _designs(run: Run) -> list[Opened]:
@@ -154,13 +158,6 @@ def _for_designs(
 
 def _broker_names(opened: Opened) -> set[str]:
     return {name for part in topologies_of([opened]) for name in part.brokers}
-
-
-def from_brokers(name: str | None, reading: ReadingOptions, file: str = "topology.yaml") -> str | None:
-    """Return the text of the topology `file` for the brokers in the current folder, or None if there are none."""
-    run = topologies.run_of([os.curdir], reading)
-    with run.inputs.reading():
-        return _drafted_file(run, name, file)
 
 
 def _drafted_file(run: Run, name: str | None, file: str) -> str | None:
@@ -410,6 +407,10 @@ def content_entries(network: ContentNetwork, taken: set[str]) -> Iterator[Drafte
     """Yield an entry for each filter value that arrives, and one for the other destinations of each broker.
 
     Dead letters get none. The keys are added to `taken`.
+
+    For example, an SNS subscription with the filter policy ``{"type": ["order"]}`` gets an entry with a sample message
+    of that type. The destinations that no such entry covers get one entry without a message. A *fallback* link carries
+    only dead letters, and is never required.
     """
     if not any(coverage_of(passage_of(link)).covered for link in network.declared_links):
         # Requirements would make the verdict of such a deployment "Not proved".

@@ -1,10 +1,7 @@
 """Implements ``momlint inspect``: shows the deployments that momlint finds, without checking them.
 
-Sums up each written entry of a topology file, for ``momlint inspect``.
-
-Describes the resources of a managed service for ``momlint inspect``.
-
-This adds the kind of each node, its deployed name, and whether the check covers each link.
+For a topology file, it sums up each written entry. For a managed service, it adds the kind and the deployed name of
+each node, and whether the check covers each link.
 """
 
 from __future__ import annotations
@@ -54,6 +51,31 @@ VERSION = 1
 _VALUES_SHOWN = 6
 #: Up to this many brokers with the fewest links are named.
 _OUTLIERS_SHOWN = 3
+
+
+def inspect(arguments: Arguments) -> int:
+    """Print the brokers, links, stores, clients and inputs of each deployment, and return the exit code."""
+    form = settings.choice("--format", arguments.format or "text", ("text", "json"))
+    run = Run(arguments, note_printer(arguments))
+    opened = open_units(run, lambda: read_stdin(run.options.max_bytes), remainders=True)
+    census = in_order(entry for unit in opened for entry in census_of(unit))
+    deployments = [deployment for unit in opened for deployment in _deployments(unit)]
+    for failure in run.inputs.failures:
+        complain(f"momlint: error: {failure}")
+        file, _, failure_reason = failure.partition(": ")
+        if file in run.inputs.files:
+            overview = Overview(file, "files", (), (), [InputInfo(file, "failed", failure_reason)])
+            deployments.append(_Deployment(overview, [], ManagedResources()))
+    if form == "json":
+        described, workloads = [*map(_as_json, deployments)], [*map(entry_object, census)]
+        data = mask_data({"version": VERSION, "deployments": described, "workloads": workloads})
+        write(json_printable(json.dumps(data, ensure_ascii=False, indent=2) + "\n"))
+    else:
+        texts = [_as_text(deployment, verbose=arguments.verbose) for deployment in deployments]
+        if census:
+            texts.append(_census_lines(census, names_deployments=len(deployments) > 1))
+        write("\n".join("".join(printable(mask(line)) + "\n" for line in lines) for lines in texts))
+    return exits.FAULT if run.inputs.failures else exits.OK
 
 
 class ManagedResources:
@@ -133,31 +155,6 @@ class _Deployment(NamedTuple):
     clients: Sequence[ClientInfo] = ()
     #: The topology, if its file has entries that stand for many brokers, links or topics.
     expanded: LoadedTopology | None = None
-
-
-def inspect(arguments: Arguments) -> int:
-    """Print the brokers, links, stores, clients and inputs of each deployment, and return the exit code."""
-    form = settings.choice("--format", arguments.format or "text", ("text", "json"))
-    run = Run(arguments, note_printer(arguments))
-    opened = open_units(run, lambda: read_stdin(run.options.max_bytes), remainders=True)
-    census = in_order(entry for unit in opened for entry in census_of(unit))
-    deployments = [deployment for unit in opened for deployment in _deployments(unit)]
-    for failure in run.inputs.failures:
-        complain(f"momlint: error: {failure}")
-        file, _, failure_reason = failure.partition(": ")
-        if file in run.inputs.files:
-            overview = Overview(file, "files", (), (), [InputInfo(file, "failed", failure_reason)])
-            deployments.append(_Deployment(overview, [], ManagedResources()))
-    if form == "json":
-        described, workloads = [*map(_as_json, deployments)], [*map(entry_object, census)]
-        data = mask_data({"version": VERSION, "deployments": described, "workloads": workloads})
-        write(json_printable(json.dumps(data, ensure_ascii=False, indent=2) + "\n"))
-    else:
-        texts = [_as_text(deployment, verbose=arguments.verbose) for deployment in deployments]
-        if census:
-            texts.append(_census_lines(census, names_deployments=len(deployments) > 1))
-        write("\n".join("".join(printable(mask(line)) + "\n" for line in lines) for lines in texts))
-    return exits.FAULT if run.inputs.failures else exits.OK
 
 
 def _deployments(opened: Opened) -> Iterator[_Deployment]:

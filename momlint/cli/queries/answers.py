@@ -1,6 +1,6 @@
-"""Holds the answer of ``trace`` or ``why`` for bridged brokers, and formats its tables.
+"""Holds the answer of ``trace`` or ``why`` for bridged brokers, and formats the tables of both commands.
 
-Formats the conditions of each hop of a route for ``momlint why``.
+A `Chain` lists the conditions of a hop for ``why``, such as the connection and the login.
 """
 
 from __future__ import annotations

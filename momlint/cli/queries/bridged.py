@@ -1,16 +1,13 @@
-"""Implement ``momlint trace`` and ``momlint why`` for bridged topologies.
+"""Implements ``momlint trace`` and ``momlint why`` for bridged topologies.
 
 `_trace` and `_why` answer for the brokers alone, as if every link could connect. `_over_working_links` then withdraws a
 delivery that needs a broken link, and `momlint.cli.queries.clients` adds the clients at both ends. The checks of
 ``check`` have the last word, through `momlint.cli.queries.replaying`.
 
+``why`` also shows the sums of ``max_outage``, and the JetStream streams that store the message. If the message does not
+arrive, it suggests the smallest edit that delivers it, at the same line as MOM803.
+
 A delivery is *certain* unless it depends on a choice at run time, such as which broker answers at a shared address.
-
-Shows the sums of ``max_outage`` in the answer of ``why``.
-
-Finds the smallest edit that delivers a message, so that ``momlint why`` suggests the same line as MOM803.
-
-Names the JetStream streams that store a message, for ``momlint why``.
 """
 
 from __future__ import annotations

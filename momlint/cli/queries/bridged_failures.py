@@ -1,9 +1,8 @@
-"""Holds the answers and the scenario that ``trace`` and ``why`` use for a bridged topology.
+"""Applies ``--fail`` and ``--scenario`` to a bridged topology.
 
-Finds the failures that ``--fail`` and ``--scenario`` name, anywhere in the network of a bridged topology.
-
-A name may belong to another part of the network, such as a RabbitMQ server in a query about Kafka. Its failure then
-changes nothing in this part.
+The options may name a failure anywhere in the network, such as a RabbitMQ server in a query about Kafka. A failure in
+another part of the network changes nothing in this part. `BridgedContext` holds the selected scenario with the answers
+that ``trace`` and ``why`` use.
 """
 
 from __future__ import annotations

@@ -19,7 +19,7 @@ missing links.
 A removed ``takeover`` exempts routes, so ``check`` passes. ``diff`` always names it as a weaker promise. It is also
 breaking if ``diff`` lists the paths under that failure.
 
-Finds the effects of an edit on the running system for ``momlint diff``, in the same way as ``check --base``.
+``diff`` finds the effects of an edit on the running system in the same way as ``check --base``.
 """
 
 from __future__ import annotations
@@ -83,19 +83,6 @@ class DiffArguments(NamedTuple):
     force: bool = False
 
 
-class _Input(NamedTuple):
-    """The old or new input of a comparison. `missing` describes input that is not available in it."""
-
-    units: list[Opened]
-    topologies: list[OpenedTopology]
-    root: str
-    reports: dict[OpenedTopology, Report]
-    missing: Sequence[str] = ()
-    #: What applying it does to a system that runs the old input.
-    effects: Sequence[AppliedEffect] = ()
-    classes: Sequence[ComparedClasses] = ()
-
-
 def diff(arguments: DiffArguments) -> int:
     """Write the changes in message flow, and return the exit code."""
     form = settings.choice("--format", arguments.form, ("text", "json", "markdown"))
@@ -118,6 +105,19 @@ def diff(arguments: DiffArguments) -> int:
     strict = arguments.strict or settings.find(arguments.paths[-1] if arguments.paths else os.curdir).strict
     is_unproved = (comparison or result).incomplete or any(section.requirements for section in result.deployments)
     return exits.UNDECIDED if result.undecided or (strict and is_unproved) else exits.OK
+
+
+class _Input(NamedTuple):
+    """The old or new input of a comparison. `missing` describes input that is not available in it."""
+
+    units: list[Opened]
+    topologies: list[OpenedTopology]
+    root: str
+    reports: dict[OpenedTopology, Report]
+    missing: Sequence[str] = ()
+    #: What applying it does to a system that runs the old input.
+    effects: Sequence[AppliedEffect] = ()
+    classes: Sequence[ComparedClasses] = ()
 
 
 def _open_both(old: Version, new: Version, arguments: DiffArguments) -> tuple[_Input, _Input]:

@@ -1,6 +1,6 @@
-"""Selects the topology for ``trace`` and ``why``, validates their shared options and prints their results.
+"""Reads the arguments that ``trace`` and ``why`` share, and prints the results of both commands.
 
-Finds the broker or the client that ``--from`` or ``--to`` names.
+`FlowQuery` validates the options and selects the topology. ``--from`` and ``--to`` may each name a broker or a client.
 """
 
 from __future__ import annotations
@@ -47,19 +47,6 @@ class QueryArguments(NamedTuple):
     message: str | None = None
     #: The names of the brokers, members, links and groups that are down.
     fail: Sequence[str] = ()
-
-
-def _with_full_names(arguments: QueryArguments, everything: Sequence[OpenedTopology]) -> QueryArguments:
-    """Expand the short names in ``--from`` and ``--to``. The source's topology is searched first for ``--to``."""
-    selected = [
-        topology for topology in everything if arguments.topology is None or topology.is_called(arguments.topology)
-    ]
-    source = topologies.full_name(arguments.source, end_names(selected), "--from")
-    dest, all_names = arguments.dest, end_names(everything)
-    if dest is not None and dest not in all_names:
-        beside = end_names([topology for topology in selected if source in end_names([topology])])
-        dest = topologies.full_name(topologies.full_name(dest, beside, "--to"), all_names, "--to")
-    return arguments._replace(source=source, dest=dest)
 
 
 class FlowQuery:
@@ -158,6 +145,19 @@ class FlowQuery:
         if len(gaps) > _GAPS_SHOWN:
             lines.append(f"  and {len(gaps) - _GAPS_SHOWN:,} more (`momlint inspect` lists them all)")
         write("".join(printable(mask(line)) + "\n" for line in lines))
+
+
+def _with_full_names(arguments: QueryArguments, everything: Sequence[OpenedTopology]) -> QueryArguments:
+    """Expand the short names in ``--from`` and ``--to``. The source's topology is searched first for ``--to``."""
+    selected = [
+        topology for topology in everything if arguments.topology is None or topology.is_called(arguments.topology)
+    ]
+    source = topologies.full_name(arguments.source, end_names(selected), "--from")
+    dest, all_names = arguments.dest, end_names(everything)
+    if dest is not None and dest not in all_names:
+        beside = end_names([topology for topology in selected if source in end_names([topology])])
+        dest = topologies.full_name(topologies.full_name(dest, beside, "--to"), all_names, "--to")
+    return arguments._replace(source=source, dest=dest)
 
 
 def hops_called(topology: OpenedTopology, name: str | None) -> list[ClientHop]:

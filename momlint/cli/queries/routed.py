@@ -1,6 +1,7 @@
-"""Finds the failures that ``--fail`` and ``--scenario`` name in a routed topology.
+"""Holds what ``trace`` and ``why`` share for a routed topology.
 
-Formats the parts that the routed answers of ``trace`` and ``why`` share.
+`selected_scenario` finds the failures that ``--fail`` and ``--scenario`` name. The other definitions format the parts
+that both answers have, such as a tie between routes.
 """
 
 from __future__ import annotations

@@ -1,11 +1,11 @@
 """Implements ``momlint trace``: prints a message's path and the routing entry for each hop.
 
+For a routed topology, ``--topic`` prints the path to each subscriber.
+
 If the file declares the topic at ``--from``, it gets that broker's ``prefix``, which the user may also write. From a
 client, the trace follows only the topics that its user may write. If ``--to`` is a broker, the message arrives under
 any name, even if it misses a required queue. A cluster that may fail whole under ``machines``, ``zones`` or ``drains``
 is not exempt.
-
-Implements ``momlint trace --topic`` for a routed topology: prints the path to each subscriber.
 """
 
 from __future__ import annotations

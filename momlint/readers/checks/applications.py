@@ -1,13 +1,7 @@
 """Checks each application against its broker: its connection, its login and the names it uses (MOM808, MOM830).
 
-A *session* is an application's use of one broker, and its `ClientHop` is the result of checking it.
-
-Describes the faults in the login and the names of an application.
-
-Finds the names in clients' settings that nearly match another name at the same broker (MOM808).
-
-For example, a client reads ``order.created``, which nothing declares or writes, while another writes
-``orders.created``. A name without such a neighbour is no fault, because application code may write it.
+A *session* is an application's use of one broker, and its `ClientHop` is the result of checking it. `with_near_misses`
+also finds the misspelt names, which nearly match another name at the same broker.
 """
 
 from __future__ import annotations
@@ -488,6 +482,9 @@ def with_near_misses(
     """Return the hops with `ClientName.near_miss`, and a warning for each name that a client reads in vain.
 
     `declared` has the names that the configuration creates, by broker and kind.
+
+    For example, a client reads ``order.created``, which nothing declares or writes, while another writes
+    ``orders.created``. A name without such a neighbour is no fault, because application code may write it.
     """
     tables: dict[tuple[str, NameKind], dict[bool, _Names]] = {}
     for hop in hops:

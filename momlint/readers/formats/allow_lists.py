@@ -1,6 +1,4 @@
-"""Reports the keys of a Compose file or a Kubernetes object that its allow-lists neither model nor call harmless.
-
-Classifies the keys, keywords and options of each packaging format as modelled, harmless or a gap.
+"""Classifies the keys, keywords and options of each packaging format as modelled, harmless or a gap.
 
 ``support/FORMAT.toml`` holds the lists of one format. A name that no list holds is a gap::
 
@@ -10,6 +8,8 @@ Classifies the keys, keywords and options of each packaging format as modelled, 
     modelled = ["image"]                      # the reader evaluates it
     harmless = ["cpu_*"]                      # `*` matches any text; an exact name wins, and then the longest pattern
     gap = ["provider"]                        # optional: lets a test compare the section with the format's schema
+
+`unlisted_keys` reports the gaps among the keys of a Compose file or a Kubernetes object.
 """
 
 from __future__ import annotations

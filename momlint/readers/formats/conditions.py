@@ -1,10 +1,10 @@
 """Represents conditions on unknown values, such as the one under which a Terraform resource exists.
 
-A guard is stored as True, False or a tree of `Decision` tests. For example, ``both(equals("env", "prod"),
+A *guard* is stored as True, False or a tree of `Decision` tests. For example, ``both(equals("env", "prod"),
 equals("ha"))`` holds if ``env`` is ``prod`` and ``ha`` is true. The tree is an ordered binary decision diagram, so
 equivalent conditions are equal.
 
-Three-valued logic for conditions that may depend on an unknown value.
+`all_of`, `any_of` and `negated` are simpler. They use three-valued logic, in which None stands for unknown.
 """
 
 from __future__ import annotations

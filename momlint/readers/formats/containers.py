@@ -1,6 +1,6 @@
-"""Classifies the commands of a container. `momlint.readers.formats.scripts` has already evaluated its shell code.
+"""Describes how a service starts: its container, its commands, and the API calls that configure it afterwards.
 
-Records for how a service starts, and for the API calls that configure it afterwards.
+`momlint.readers.formats.scripts` evaluates the shell code of a container first, so `commands_of` sees plain commands.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
-"""Extends the search for unread links to documents.
+"""Finds the documents, such as a README, with commands that link brokers.
 
-Finds the documents, such as a README, with commands that link brokers.
-
-Each product reads the commands with its own `DocumentReader`. `unread` reports the documents that no product has read.
+Each product reads the commands with its own `DocumentReader`. `find_in_input` reports the documents that no product has
+read.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Presents mounts and copied files as the file system of a container.
 
-Describes which folders of a container keep their content when the container is recreated.
+A `Volume` describes whether a folder keeps its content when the container is recreated.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The record that describes a product's packaging to the format readers.
+"""Defines the record that describes a product's packaging to the format readers.
 
 All fields are optional. `merged` combines the records of all products, so a format needs no product's name. In the
 sections of `Packaging`, a field of type `str` is a regular expression. Functions and objects that have the type
@@ -13,8 +13,6 @@ A product declares a record for each kind of input:
 - `Scripts.tools` receives the words of each command, and `Scripts.apis` the URL of each call.
 - `Modules` receives each Ansible task.
 - A `LinkSignature` marks the links that have no reader, which get MOM816.
-
-The record by which `momlint.readers.formats.unread` recognises a link definition, and the pieces of its patterns.
 """
 
 from __future__ import annotations

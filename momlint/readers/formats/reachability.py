@@ -1,11 +1,10 @@
-"""What a packaging format shows about which containers can reach each other.
+"""Records what a packaging format shows about which containers can reach each other, and at which addresses.
 
-`momlint.readers.inputs.paths` evaluates it.
+`momlint.readers.inputs.paths` evaluates the networks and policies.
 
-Records the addresses that deployment files declare, such as published ports, Ingress hosts and DNS records.
-
-Such a declaration is a *claim*. A link to a claimed address leads into the repository's own deployment, so momlint
-never treats it as external, even if it cannot find the broker behind it.
+A *claim* is an address that a deployment file declares, such as a published port, an Ingress host or a DNS record. A
+link to a claimed address leads into the repository's own deployment, so momlint never treats it as external, even if it
+cannot find the broker behind it.
 """
 
 from __future__ import annotations

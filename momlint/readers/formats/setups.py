@@ -1,6 +1,6 @@
-"""The calls that configure a running broker, and the interface through which a product classifies them.
+"""Describes the calls that configure a running broker, and reads the bodies of their requests.
 
-Reads values and keys from the bodies of management API requests.
+A product classifies the calls through its `Api`.
 """
 
 from __future__ import annotations

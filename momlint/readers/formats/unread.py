@@ -1,19 +1,10 @@
-"""Searches the parts of a file that its reader did not use for signs of further links.
-
-Reports packaging that could define links between brokers and that momlint has no reader for.
+"""Reports packaging that could define links between brokers and that momlint has no reader for.
 
 `find` searches a file's text for *signatures*: patterns such as a ``rabbitmqctl`` command that creates a shovel. A
 match becomes a gap, so that momlint claims no proof for an incomplete topology. Comments and prose are skipped.
 
-Searches many files for many keywords.
-
-One substring search for each keyword takes far longer than reading the file. The files of a repository share most of
-their words, so this module splits a file into words and searches only those that it has not seen before.
-
-Defines the signatures that belong to no single product: edits of config files and the packaging of brokers.
-
-A *signature* is a text pattern by which `momlint.readers.formats.unread` recognises link definitions that no reader
-handles.
+The products declare most signatures. `all_signatures` adds those of no single product: edits of config files and the
+packaging of brokers. `leftovers` searches the parts of a file that its reader did not use.
 """
 
 from __future__ import annotations
@@ -116,21 +107,6 @@ _LETTERS = bytes(code if bytes([code]).islower() else ord(" ") for code in range
 _CHUNK, _MAX_REMEMBERED = 1 << 20, 2 << 20
 
 
-def leftovers(file: str, text: Text, used: Iterable[tuple[int, int]], products: Products) -> list[Problem]:
-    """Return the unread link definitions outside the `used` ranges of offsets."""
-    return find(file, blanked(text.text, used).encode(errors="replace"), products)
-
-
-def may_matter(name: str) -> bool:
-    """Return whether `find` can report anything for a file with this name."""
-    return _kind(os.path.basename(name).lower()) is not None
-
-
-def is_ignored(name: str) -> bool:
-    """Return whether a file is a document, a test or a lock file, whatever its suffix is."""
-    return _IGNORED.match(os.path.basename(name).lower()) is not None
-
-
 def find(
     name: str, data: bytes, products: Products, *, built: bool = False, only_commands: bool = False
 ) -> list[Problem]:
@@ -177,6 +153,21 @@ def find(
     places = sorted(by_help.values()) or (_encoded(name, code, products) if has_secret else [])
     title = _title(name, own_kind, whole) if places else ""
     return [problem_at(name, title, text, *place) for place in places[:MAX_PROBLEMS]]
+
+
+def may_matter(name: str) -> bool:
+    """Return whether `find` can report anything for a file with this name."""
+    return _kind(os.path.basename(name).lower()) is not None
+
+
+def is_ignored(name: str) -> bool:
+    """Return whether a file is a document, a test or a lock file, whatever its suffix is."""
+    return _IGNORED.match(os.path.basename(name).lower()) is not None
+
+
+def leftovers(file: str, text: Text, used: Iterable[tuple[int, int]], products: Products) -> list[Problem]:
+    """Return the unread link definitions outside the `used` ranges of offsets."""
+    return find(file, blanked(text.text, used).encode(errors="replace"), products)
 
 
 def _unless_binary(encoded: re.Match[bytes]) -> bytes:
@@ -282,7 +273,11 @@ def problem_at(name: str, title: str, text: Text, offset: int, signature: LinkSi
 
 
 class Keywords:
-    """A set of lower-case keywords. ``a&b`` requires both parts. Each keyword must contain a letter."""
+    """A set of lower-case keywords. ``a&b`` requires both parts. Each keyword must contain a letter.
+
+    One substring search for each keyword takes far longer than reading the file. The files of a repository share most
+    of their words, so this class splits a file into words and searches only those that it has not seen before.
+    """
 
     def __init__(self, keywords: Iterable[bytes]) -> None:
         # A keyword can occur only where its longest run of letters is inside a word.

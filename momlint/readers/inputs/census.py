@@ -10,10 +10,6 @@ These containers are not brokers:
   broker.
 - A container whose whole command is ``echo`` or ``true``. It is no client either.
 - A container that only sees a broker's configuration, because it shares a folder or ConfigMap with the real broker.
-
-Finds the brokers and clients that an invalid Compose file may change, such as ``compose.prod.yaml``.
-
-An override seldom repeats an image, so only the names of its services show which workloads it concerns.
 """
 
 from __future__ import annotations
@@ -185,7 +181,11 @@ def _stopped_brokers(projects: Mapping[Package, Project]) -> Iterator[CensusEntr
 def overridden_workloads(
     invalid: Project, projects: Mapping[Package, Project], workspace: Workspace
 ) -> Iterator[UnreadWorkload]:
-    """Yield the workloads of the Compose projects in its own or its parent folder that an `invalid` file names."""
+    """Yield the workloads of the Compose projects in its own or its parent folder that an `invalid` file names.
+
+    An override such as ``compose.prod.yaml`` seldom repeats an image, so only the names of its services show which
+    workloads it concerns.
+    """
     spans = dict(_service_keys(invalid))
     folder = os.path.dirname(invalid.file)
     for package, project in projects.items():

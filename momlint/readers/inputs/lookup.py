@@ -1,13 +1,10 @@
-"""Finds the deployment that the ``deployment`` key of a topology file names.
+"""Finds the deployments that the ``deployment`` key of a topology file names.
 
-Decides which of the deployments at a path a topology file describes.
+A path may hold several deployments. The names in the topology file show which of them belong together:
 
-One environment often has a project for each product, such as ``kafka/prod`` and ``rabbitmq/prod``. No link joins them,
-so the search finds two deployments. A topology file that names brokers or clients of both describes them together.
-
-Finds the deployments into which a broken link has split the network of a topology file.
-
-No address joins these *pieces* any longer. Only the names in that file show that they belong together.
+- One environment often has a project for each product, such as ``kafka/prod`` and ``rabbitmq/prod``. No link joins
+  them, so the search finds two deployments. A file that names brokers or clients of both describes them together.
+- A broken link splits a network into *pieces*, which no address joins any longer.
 """
 
 from __future__ import annotations

@@ -1,18 +1,16 @@
-"""Adds the API calls of set-up scripts and Terraform providers to the services of a project.
+"""Attaches set-up scripts and Terraform providers to the brokers that they configure.
 
-`setup_targets` has decided which service each set-up configures. The product's reader later applies the calls as if
-they were part of the broker's configuration.
+`setup_attachments` finds the *targets* of a set-up: the services that match the address of its calls. If exactly one
+service matches, the set-up is attached to it. Otherwise the set-up defines a new broker, which runs outside the
+repository.
 
-Finds the broker that a set-up script or Terraform provider configures.
+`with_setups` adds the API calls to those services. The product's reader later applies the calls as if they were part of
+the broker's configuration.
 
-The *targets* of a set-up are the services that match the address of its calls. If exactly one service matches, the
-set-up is attached to it. Otherwise the set-up defines a new broker, which runs outside the repository.
-
-Treats set-up scripts that overwrite each other's links as alternatives, because any of them may run last.
-
-For example, two scripts may define the same RabbitMQ shovel with different destinations. The deployment is then checked
-once with each script applied last. A script that joins brokers into a cluster is also an alternative to a script that
-configures them one by one and links them.
+Scripts that overwrite each other's links are alternatives, because any of them may run last. For example, two scripts
+may define the same RabbitMQ shovel with different destinations. The deployment is then checked once with each script
+applied last. A script that joins brokers into a cluster is also an alternative to a script that configures them one by
+one and links them. `setup_orders` lists these alternatives.
 """
 
 from __future__ import annotations
@@ -54,6 +52,61 @@ _TOOL_WORDS = frozenset(
 _Effects = dict[tuple[str, ...], object]
 
 
+def setup_attachments(
+    projects: Mapping[Package, Project], workspace: Workspace
+) -> dict[Package, list[SetupAttachment]]:
+    """Return the set-ups that configure the services of each project, in the order in which they apply."""
+    index = _Services(projects, workspace)
+    by_project: dict[Package, list[SetupAttachment]] = defaultdict(list)
+    # The set-ups that match no single service. Each configures a broker that no project starts.
+    unplaced: list[tuple[SetupAttachment, Setup]] = []
+    variants: dict[str, list[str]] = defaultdict(list)
+    for package in projects:
+        variants[package.file].append(package.variant)
+    for package, project in sorted(projects.items()):
+        for number, setup in enumerate(project.setups):
+            if _only_removes(setup) and not setup.caller and all(map(_only_removes, project.setups)):
+                continue  # A clean-up script does not run as part of a deployment.
+            targets = index.find(package, setup)
+            if not setup.api.has_links:
+                targets = index.servers(targets, setup)
+            if setup.api.has_shared_replicas:
+                targets = _first_replicas(targets)
+            # The variants of one service count as one target.
+            names = dict.fromkeys((target.package.file, target.service.name) for target in targets)
+            own_variants = variants[package.file]
+            targets = [
+                target for target in targets if package.variant == _matching(target.package.variant, own_variants)
+            ]
+            if len(names) != 1 and any(map(setup.api.may_be_guessed, setup.requests)):
+                for guess in index.guesses(package, setup, targets):
+                    by_project[guess.package].append(
+                        SetupAttachment(package, number, guess.service.name, is_guess=True)
+                    )
+            # An auxiliary set-up never defines a new broker.
+            if setup.is_auxiliary:
+                if len(names) == 1:
+                    for target in index.running(targets, setup):
+                        by_project[target.package].append(SetupAttachment(package, number, target.service.name))
+            elif len(names) == 1 and targets and len(copies := index.copies(package, setup, targets)) > 1:
+                unplaced.append((SetupAttachment(package, number, "", copies), setup))
+            elif len(names) == 1 and targets:
+                for matched in targets:
+                    by_project[matched.package].append(SetupAttachment(package, number, matched.service.name))
+            elif setup.requests or setup.problems:
+                candidates = tuple(name for _, name in names) if len(names) > 1 else ()
+                if not candidates and setup.container.endswith("*"):
+                    candidates = (setup.container,)
+                unplaced.append((SetupAttachment(package, number, "", candidates), setup))
+    for owner, attachment in _new_brokers(unplaced, projects, variants):
+        by_project[owner].append(attachment)
+    # A project's own set-ups run when it starts.
+    return {
+        package: sorted(attached, key=lambda attachment: attachment.source != package)
+        for package, attached in by_project.items()
+    }
+
+
 def with_setups(
     project: Project, attachments: Sequence[SetupAttachment], project_of: Callable[[Package], Project], access: Access
 ) -> Project:
@@ -92,6 +145,22 @@ def with_setups(
         services[service.name] = replace(service, container=container, problems=problems, possible=possible)
     merged.services = [*services.values()]
     return merged
+
+
+def setup_orders(
+    attachments: Sequence[SetupAttachment], projects: Mapping[Package, Project]
+) -> dict[str, list[SetupAttachment]]:
+    """Return each order of set-ups to check, by the name of the script that runs last.
+
+    The name is empty if the order does not matter. Numbered scripts run in the order of their names.
+    """
+    joining, linking = _rival_layouts(attachments, projects)
+    if not joining:
+        return _by_last_script(attachments, projects)
+    separate = _by_last_script([entry for entry in attachments if entry.source not in joining], projects)
+    clustered = _by_last_script([entry for entry in attachments if entry.source not in linking], projects)
+    script = os.path.basename(min(package.file for package in joining))
+    return separate | {"+".join(filter(None, (script, name))): order for name, order in clustered.items()}
 
 
 def _with_client(setup: Setup, caller: Service | None) -> Sequence[ApiRequest]:
@@ -158,61 +227,6 @@ def _ambiguity(attachment: SetupAttachment, setup: Setup) -> Iterator[Problem]:
 class _Target(NamedTuple):
     package: Package
     service: Service
-
-
-def setup_attachments(
-    projects: Mapping[Package, Project], workspace: Workspace
-) -> dict[Package, list[SetupAttachment]]:
-    """Return the set-ups that configure the services of each project, in the order in which they apply."""
-    index = _Services(projects, workspace)
-    by_project: dict[Package, list[SetupAttachment]] = defaultdict(list)
-    # The set-ups that match no single service. Each configures a broker that no project starts.
-    unplaced: list[tuple[SetupAttachment, Setup]] = []
-    variants: dict[str, list[str]] = defaultdict(list)
-    for package in projects:
-        variants[package.file].append(package.variant)
-    for package, project in sorted(projects.items()):
-        for number, setup in enumerate(project.setups):
-            if _only_removes(setup) and not setup.caller and all(map(_only_removes, project.setups)):
-                continue  # A clean-up script does not run as part of a deployment.
-            targets = index.find(package, setup)
-            if not setup.api.has_links:
-                targets = index.servers(targets, setup)
-            if setup.api.has_shared_replicas:
-                targets = _first_replicas(targets)
-            # The variants of one service count as one target.
-            names = dict.fromkeys((target.package.file, target.service.name) for target in targets)
-            own_variants = variants[package.file]
-            targets = [
-                target for target in targets if package.variant == _matching(target.package.variant, own_variants)
-            ]
-            if len(names) != 1 and any(map(setup.api.may_be_guessed, setup.requests)):
-                for guess in index.guesses(package, setup, targets):
-                    by_project[guess.package].append(
-                        SetupAttachment(package, number, guess.service.name, is_guess=True)
-                    )
-            # An auxiliary set-up never defines a new broker.
-            if setup.is_auxiliary:
-                if len(names) == 1:
-                    for target in index.running(targets, setup):
-                        by_project[target.package].append(SetupAttachment(package, number, target.service.name))
-            elif len(names) == 1 and targets and len(copies := index.copies(package, setup, targets)) > 1:
-                unplaced.append((SetupAttachment(package, number, "", copies), setup))
-            elif len(names) == 1 and targets:
-                for matched in targets:
-                    by_project[matched.package].append(SetupAttachment(package, number, matched.service.name))
-            elif setup.requests or setup.problems:
-                candidates = tuple(name for _, name in names) if len(names) > 1 else ()
-                if not candidates and setup.container.endswith("*"):
-                    candidates = (setup.container,)
-                unplaced.append((SetupAttachment(package, number, "", candidates), setup))
-    for owner, attachment in _new_brokers(unplaced, projects, variants):
-        by_project[owner].append(attachment)
-    # A project's own set-ups run when it starts.
-    return {
-        package: sorted(attached, key=lambda attachment: attachment.source != package)
-        for package, attached in by_project.items()
-    }
 
 
 def _first_replicas(targets: Sequence[_Target]) -> list[_Target]:
@@ -475,22 +489,6 @@ def _broker_name(setup: Setup, file: str) -> str:
     words = [word for word in re.findall(r"[^\W_]+", stem_of(file).lower()) if word not in _TOOL_WORDS]
     folders = (os.path.basename(folder) for folder in enclosing_folders(file)[:2])
     return "-".join(words) or next((folder for folder in folders if _words(folder)), setup.product)
-
-
-def setup_orders(
-    attachments: Sequence[SetupAttachment], projects: Mapping[Package, Project]
-) -> dict[str, list[SetupAttachment]]:
-    """Return each order of set-ups to check, by the name of the script that runs last.
-
-    The name is empty if the order does not matter. Numbered scripts run in the order of their names.
-    """
-    joining, linking = _rival_layouts(attachments, projects)
-    if not joining:
-        return _by_last_script(attachments, projects)
-    separate = _by_last_script([entry for entry in attachments if entry.source not in joining], projects)
-    clustered = _by_last_script([entry for entry in attachments if entry.source not in linking], projects)
-    script = os.path.basename(min(package.file for package in joining))
-    return separate | {"+".join(filter(None, (script, name))): order for name, order in clustered.items()}
 
 
 def _unordered(

@@ -1,6 +1,7 @@
-"""Checks `Condition.LOGIN`: compares the credentials of a connection with the users of its listener.
+"""Checks that a broker accepts the login of a connection, and grants the rights that it needs (MOM808, MOM830).
 
-Checks `Condition.PERMISSION`: the rights that a link or a user needs from its broker (MOM808, MOM830).
+`login_outcome` checks `Condition.LOGIN`. It compares the credentials with the users of the listener.
+`permission_outcomes` checks `Condition.PERMISSION` for a link or a user.
 """
 
 from __future__ import annotations
@@ -26,15 +27,6 @@ _PREFERENCE: Final = (Standing.MET, Standing.ASSUMED, Standing.BROKEN)
 
 #: The largest number of rights that one piece of advice lists.
 _MAX_LISTED: Final = 6
-
-
-class _Answer(NamedTuple):
-    """The result of one login against a user list. `reason` is a clause, or a `Mismatch` for a refusal."""
-
-    standing: Standing
-    reason: str
-    at: At | None = None
-    doubt: str = ""
 
 
 def login_outcome(broker: Broker, connection: Connection, remote: Remote) -> ConditionOutcome:
@@ -71,6 +63,49 @@ def login_outcome(broker: Broker, connection: Connection, remote: Remote) -> Con
             return refused._replace(problem=replace(refused.problem, related=()))
         return refused
     return ConditionOutcome(Condition.LOGIN, standing, reason, remote.broker, at)
+
+
+def permission_outcomes(broker: Broker, remotes: Remotes) -> Iterator[tuple[Subject, ConditionOutcome]]:
+    """Yield an outcome for each setting that needs rights. A setting whose user lacks several gets one problem."""
+    addresses = {address.at: address for address in broker.addresses()}
+    outcomes: list[ConditionOutcome] = []
+    refused: dict[tuple[object, ...], tuple[Login, list[RequiredRight]]] = {}
+    for login in broker.logins:
+        if missing := login.missing:
+            key = login.at, login.peer, login.is_fatal, login.user, login.ends_process
+            _, needs = refused.setdefault(key, (login, []))
+            needs.extend(missing)
+        elif login.is_granted:
+            reason = f"`{login.peer}` grants the rights that the link needs"
+            outcomes.append(ConditionOutcome(Condition.PERMISSION, Standing.MET, reason, broker, login.at))
+        else:
+            reason = f"the input does not show that `{login.peer}` grants all the rights that the link needs"
+            outcomes.append(ConditionOutcome(Condition.PERMISSION, Standing.ASSUMED, reason, broker, login.at))
+    for login, needs in refused.values():
+        problem = _problem(login, needs, broker.file_of(login.at))
+        if login.is_fatal:  # Otherwise the link works, and the owner may mean to withhold those messages.
+            problem = graded(problem, doubt_about([broker, *remotes.running(login.peer)]), login.doubt)
+        outcome = ConditionOutcome(Condition.PERMISSION, Standing.BROKEN, problem.message, broker, login.at)
+        if login.ends_process:
+            for route in broker.routes:
+                yield (broker.id, RouteVia(route.id, None)), outcome._replace(problem=problem)
+        elif login.stops is None:
+            outcome = outcome._replace(problem=problem)
+        else:  # The setting may also make a route in the other direction, which works.
+            yield (broker.id, login.stops), outcome._replace(problem=problem)
+        outcomes.append(outcome)
+    for outcome in outcomes:
+        assert outcome.at is not None
+        yield (broker.id, addresses.get(outcome.at, outcome.at)), outcome
+
+
+class _Answer(NamedTuple):
+    """The result of one login against a user list. `reason` is a clause, or a `Mismatch` for a refusal."""
+
+    standing: Standing
+    reason: str
+    at: At | None = None
+    doubt: str = ""
 
 
 def _sasl_refusal(broker: Broker, connection: Connection, remote: Remote) -> ConditionOutcome | None:
@@ -160,40 +195,6 @@ def _answer_for_user(user: User, credentials: Credentials, connection: Connectio
     if matches:
         return _Answer(Standing.MET, "the user exists and the password matches", at)
     return _Answer(Standing.BROKEN, Mismatch.WRONG_PASSWORD, at)
-
-
-def permission_outcomes(broker: Broker, remotes: Remotes) -> Iterator[tuple[Subject, ConditionOutcome]]:
-    """Yield an outcome for each setting that needs rights. A setting whose user lacks several gets one problem."""
-    addresses = {address.at: address for address in broker.addresses()}
-    outcomes: list[ConditionOutcome] = []
-    refused: dict[tuple[object, ...], tuple[Login, list[RequiredRight]]] = {}
-    for login in broker.logins:
-        if missing := login.missing:
-            key = login.at, login.peer, login.is_fatal, login.user, login.ends_process
-            _, needs = refused.setdefault(key, (login, []))
-            needs.extend(missing)
-        elif login.is_granted:
-            reason = f"`{login.peer}` grants the rights that the link needs"
-            outcomes.append(ConditionOutcome(Condition.PERMISSION, Standing.MET, reason, broker, login.at))
-        else:
-            reason = f"the input does not show that `{login.peer}` grants all the rights that the link needs"
-            outcomes.append(ConditionOutcome(Condition.PERMISSION, Standing.ASSUMED, reason, broker, login.at))
-    for login, needs in refused.values():
-        problem = _problem(login, needs, broker.file_of(login.at))
-        if login.is_fatal:  # Otherwise the link works, and the owner may mean to withhold those messages.
-            problem = graded(problem, doubt_about([broker, *remotes.running(login.peer)]), login.doubt)
-        outcome = ConditionOutcome(Condition.PERMISSION, Standing.BROKEN, problem.message, broker, login.at)
-        if login.ends_process:
-            for route in broker.routes:
-                yield (broker.id, RouteVia(route.id, None)), outcome._replace(problem=problem)
-        elif login.stops is None:
-            outcome = outcome._replace(problem=problem)
-        else:  # The setting may also make a route in the other direction, which works.
-            yield (broker.id, login.stops), outcome._replace(problem=problem)
-        outcomes.append(outcome)
-    for outcome in outcomes:
-        assert outcome.at is not None
-        yield (broker.id, addresses.get(outcome.at, outcome.at)), outcome
 
 
 def _problem(login: Login, needs: list[RequiredRight], file: str) -> Problem:

@@ -1,6 +1,6 @@
 """Checks `Condition.CONNECT`: the network path, the port, the listener's interface, the protocol and TLS.
 
-Checks what a connection needs from the broker that it reaches, such as a plugin or a protocol version.
+`feature_outcomes` checks what else the connection needs from its broker, such as a plugin or a protocol version.
 """
 
 from __future__ import annotations

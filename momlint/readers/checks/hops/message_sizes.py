@@ -1,9 +1,10 @@
-"""Checks that a link's message size limit is not lower than the limits of both its ends (MOM811).
+"""Finds the message size limits that drop large messages on their way (MOM811).
 
-Finds a broker whose message size limit is lower than those of the brokers before and after it (MOM811).
+A link's limit must not be lower than the limits of both its ends. A broker's limit must not be lower than those of the
+brokers before and after it.
 
-For example, in a chain with the limits 10 MB, 1 MB and 10 MB, large messages never reach the last broker. This is
-reported only if no other path carries them there.
+For example, in a chain with the limits 10 MB, 1 MB and 10 MB, large messages never reach the last broker. Such a
+*bottleneck* is reported only if no other path carries them there.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
-"""Checks the links that are clients of the brokers at both of their ends, as the flows of a Kafka mirror are.
+"""Checks a client's session at each of its addresses, and decides where those can take it after a failure.
 
-Checks a session at each of its addresses. Applications and mirrors share these steps.
-
-Decides where the addresses of a client can take it after a failure.
+Applications and mirrors share these steps. `session_outcomes` checks a link that is a client of the brokers at both of
+its ends, as the flow of a Kafka mirror is.
 """
 
 from __future__ import annotations

@@ -6,10 +6,8 @@ joins its cluster. A *slot* is the path of a project or standalone file.
 A server has no links of its own. A project that has only servers therefore joins no deployments: each deployment
 borrows the clusters that its mirrors use. A project that also has links joins the mirrors that dial its servers.
 
-Recognises that two addresses lead to the same shared cluster, such as a Kafka cluster.
-
-For example, one mirror may use the external host name of a Kubernetes Service, and another its internal name. The
-external name then gets the internal one as an *alias*.
+Two addresses may lead to the same cluster. For example, one mirror may use the external host name of a Kubernetes
+Service, and another its internal name. The external name then gets the internal one as an *alias*.
 """
 
 from __future__ import annotations

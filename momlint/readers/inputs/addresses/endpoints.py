@@ -1,11 +1,9 @@
-"""Defines the question that the resolver gets, and its answer.
+"""Describes the two ends of a connection: where each runs, and under which names.
 
-Describes the two ends of a connection: where each runs, and under which names.
+The resolver gets a `Dial` from one end, and returns an `Answer`.
 
-Describes where a project is in the repository, and matches a client to the brokers of its environment.
-
-The words in a path name the environment. For example, a client in ``apps/prod`` uses the broker in ``brokers/prod``,
-not the one in ``brokers/dev``.
+The words in a project's path name its environment. For example, a client in ``apps/prod`` uses the broker in
+``brokers/prod``, not the one in ``brokers/dev``.
 """
 
 from __future__ import annotations

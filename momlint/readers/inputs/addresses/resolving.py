@@ -1,11 +1,8 @@
 """Resolves the addresses of links, clients and set-up scripts, without DNS.
 
 `searching` has the exact rules, which are the same for all three. The search for each `Purpose` decides which ends run
-with the source, and what an unknown host means. `momlint.readers.inputs.paths` then checks the network path.
-
-Finds the services at the network address of a set-up script.
-
-The brokers are not read yet, because a set-up is part of their configuration. Any service may therefore be the target.
+with the source, and what an unknown host means. Those searches are `link_search`, `client_search` and `SetupSearch`.
+`momlint.readers.inputs.paths` then checks the network path.
 """
 
 from __future__ import annotations
@@ -74,7 +71,11 @@ def resolve_among(endpoints: Sequence[BrokerEndpoint], declared: Sequence[str] =
 
 
 class SetupSearch(Search[NetworkEnd, NetworkEnd]):
-    """A script in a container reaches its own project. Any other script may run beside each project."""
+    """A script in a container reaches its own project. Any other script may run beside each project.
+
+    The brokers are not read yet, because a set-up is part of their configuration. Any service may therefore be the
+    target.
+    """
 
     def __init__(self, services: Sequence[NetworkEnd]) -> None:
         super().__init__()

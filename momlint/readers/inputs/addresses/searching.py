@@ -1,9 +1,9 @@
-"""Holds the exact rules by which an address leads to a container. Links, clients and set-ups share them.
+"""Holds the exact rules by which an address leads to a broker. Links, clients and set-ups share them.
 
-Each end is indexed under its keys (see `host_keys`) and under every enclosing folder. A look-up walks up from the
-source's folder and stops at the first folder with a candidate, so its cost does not grow with the number of ends.
-
-Derives the keys under which `searching.Search` indexes a broker, and matches host names to broker names.
+`Search` indexes each end under its keys and under every enclosing folder. A look-up walks up from the source's folder
+and stops at the first folder with a candidate, so its cost does not grow with the number of ends. `choose_broker` then
+chooses among the candidates, and checks that the chosen one listens on the port. A broker's `slot` is the path of its
+project or standalone file.
 
 A key is a tag with its values, such as ``("name", "hub")`` or ``("port", 1883)``. `keys_of` yields the exact keys.
 `similar_keys_of` yields those for guesses, which `word_runs` and `weak_keys` look up.
@@ -29,10 +29,6 @@ Tag           Finds a broker by
 ``similar``   its whole name, without common words such as ``broker``
 ``word``      one word of its name
 ============  =====================================================================================
-
-Chooses among several brokers that match an address, and checks that the chosen one listens on the port.
-
-`searching` finds the candidates. A broker's `slot` is the path of its project or standalone file.
 """
 
 from __future__ import annotations

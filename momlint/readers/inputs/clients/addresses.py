@@ -1,8 +1,7 @@
 """Resolves the addresses of one client, and those to which its brokers send it.
 
-Gives each address of a client an outcome with a reason, and combines them into the client's entry in the census.
-
-Decides whether the files show that a client and a broker run together.
+Each address gets an outcome with a reason. Together, the outcomes form the client's entry in the census.
+`pairing_doubt` decides whether the files show that the client and a broker run together.
 """
 
 from __future__ import annotations

@@ -3,7 +3,8 @@
 `with_clients` resolves the addresses of every client, groups the answers by the broker's project, and adds them to each
 deployment that contains that project. Every client gets an entry in the census, also if it reaches no broker.
 
-Collects what the reader of applications needs from outside a project: the nearest brokers, and the modules.
+`Neighbourhoods` collects what the reader of applications needs from outside a project: the nearest brokers, and the
+modules.
 """
 
 from __future__ import annotations

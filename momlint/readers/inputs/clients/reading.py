@@ -1,9 +1,8 @@
-"""Reads the client applications of a deployment when it is opened, and gives each a unique name.
+"""Reads the client applications in packaging files, such as Compose services and Kubernetes workloads.
 
-Reads the client applications in packaging files, such as Compose services and Kubernetes workloads.
-
-Grouping has the projects of a run. Opening a deployment calls `projects_again` for its own clients.
-A *scaler* is a KEDA trigger, which connects to a broker but has no container.
+Grouping has the projects of a run. When a deployment is opened, `read_clients` reads the projects of its own clients
+again, and gives each client a unique name. A *scaler* is a KEDA trigger, which connects to a broker but has no
+container.
 """
 
 from __future__ import annotations

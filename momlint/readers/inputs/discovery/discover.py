@@ -3,9 +3,8 @@
 A named file is always checked, and a folder is searched. A missing path and a folder without inputs are failures, so
 that a typo never looks like a clean result.
 
-Finds the broker configuration that ``.gitignore`` files hide, so that it is never skipped silently.
-
-Finds the topology files that include a *fragment*, which is a file that is no topology on its own.
+`ignored_configs` finds the broker configuration that ``.gitignore`` files hide, so that it is never skipped silently.
+`Includers` finds the topology files that include a *fragment*, which is a file that is no topology on its own.
 """
 
 from __future__ import annotations

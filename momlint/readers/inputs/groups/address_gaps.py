@@ -1,13 +1,10 @@
 """Finds the gaps in names, ports and networks on which no connection depends.
 
-A gap is a part of the input that momlint could not evaluate, such as a variable without a value. Its `Extent` specifies
-what it can affect. If no value can redirect a connection (a *dial*), the gap is *idle*, and the deployment is checked
-without it. `momlint.deployments.relevance` handles the gaps in routes, because that needs the result of a check.
+A gap is a part of the input that momlint could not evaluate, such as ``hostname: ${NAME}``. Its `Extent` specifies what
+it can affect. `Dials` lists the outgoing connections that may lead to a broker whose name or port is unknown. If no
+value can redirect such a *dial*, the gap is *idle*, and the deployment is checked without it.
 
-Lists the outgoing connections ("dials") that may lead to a broker whose name or port is unknown.
-
-A gap such as ``hostname: ${NAME}`` hides no link if no connection depends on its value.
-`momlint.readers.inputs.groups.address_gaps` uses this list to decide that.
+`momlint.deployments.relevance` handles the gaps in routes, because that needs the result of a check.
 """
 
 from __future__ import annotations

@@ -1,16 +1,10 @@
-"""Finds the sites that use one client id and login at one public host.
-
-Such sites are separate deployments, so no check sees two of them. Two brokers are *siblings* if the paths of their
-folders differ in one name, as ``leeds/mqtt`` and ``york/mqtt`` do, and name the same environments. A copy or a sample
-is no site.
-
-Finds the pairs of projects and standalone files that belong to the same deployment.
+"""Finds the pairs of projects and standalone files that belong to the same deployment.
 
 Each project or file is identified by its *slot*. The pairs are the edges of a graph, whose components are deployments.
+Standalone brokers may also find each other by discovery, such as multicast, instead of by address. A *segment* is a set
+of brokers that share a discovery group.
 
-Joins standalone brokers that find each other by discovery, such as multicast, instead of by address.
-
-A *slot* identifies a broker's file. A *segment* is a set of brokers that share a discovery group.
+`with_shared_client_ids` compares sites that no edge joins.
 """
 
 from __future__ import annotations
@@ -41,8 +35,20 @@ Peers = Mapping[BrokerEndpoint, Mapping[PeerKey, Resolution]]
 _MAX_MUTUAL_HOSTS = 8
 
 
+def joined_slots(peers: Peers, workspace: Workspace) -> list[tuple[str, str]]:
+    """Return the pairs of slots that are checked together (see `DeploymentCandidate`)."""
+    return _edges(
+        {source: _evidence(source, resolutions, with_brokers=True) for source, resolutions in peers.items()}, workspace
+    )
+
+
 def with_shared_client_ids(peers: Peers, workspace: Workspace) -> Peers:
-    """Record in each resolution the client ids that a sibling site uses at the same public host."""
+    """Record in each resolution the client ids that a sibling site uses at the same public host.
+
+    Sites that use one client id and login at one public host are separate deployments, so no check sees two of them.
+    Two brokers are *siblings* if the paths of their folders differ in one name, as ``leeds/mqtt`` and ``york/mqtt`` do,
+    and name the same environments. A copy or a sample is no site.
+    """
     users: dict[ClientIdentity, list[BrokerEndpoint]] = defaultdict(list)
     for source, resolutions in peers.items():
         for identity in source.broker.identities:
@@ -88,13 +94,6 @@ def _patterns(source: BrokerEndpoint, workspace: Workspace) -> Iterator[Hashable
     names = source.folders[0].split(os.sep)
     for position in range(len(names)):
         yield environments, *names[:position], None, *names[position + 1 :]
-
-
-def joined_slots(peers: Peers, workspace: Workspace) -> list[tuple[str, str]]:
-    """Return the pairs of slots that are checked together (see `DeploymentCandidate`)."""
-    return _edges(
-        {source: _evidence(source, resolutions, with_brokers=True) for source, resolutions in peers.items()}, workspace
-    )
 
 
 def mirrored_slots(

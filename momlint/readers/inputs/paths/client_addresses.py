@@ -4,9 +4,8 @@ For example, a container dials ``rabbitmq``, but the broker beside it is ``postb
 that broker with a closed path. Links usually leave their project, so the address of a link is a fault only if it
 evidently means a broker in that project.
 
-Finds out where a client gets an address from. A fault is certain only if the client certainly uses that value.
-
-Recognises a cluster-local name that matches no Kubernetes Service.
+A fault is certain only if the client certainly uses the address, so `ClientSettings` finds where the address comes
+from. `missing_service` recognises a cluster-local name that matches no Kubernetes Service.
 """
 
 from __future__ import annotations

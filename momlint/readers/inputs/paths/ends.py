@@ -1,6 +1,6 @@
-"""Looks through the rest of a repository for what may open a path that the two ends leave closed.
+"""Finds the project and the placement of each end of a connection that runs in a container.
 
-Pairs each end of a connection that runs in a container with its project and its placement.
+`Repository` searches the rest of the repository for what may open a path that the two ends leave closed.
 """
 
 from __future__ import annotations

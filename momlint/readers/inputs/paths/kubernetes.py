@@ -1,19 +1,11 @@
-"""Finds the connections that fail because a Kubernetes Service does not lead to the broker.
+"""Finds the connections that a Kubernetes Service or a NetworkPolicy keeps from their broker.
 
-Either the Service's selector does not match the labels of the broker's pod, or its ``targetPort`` names a port that the
-pod lacks. The connection keeps its target, and gets a closed `NetworkPath` that explains the mistake. One that
-reaches the pod must also pass the NetworkPolicies.
+A Service does not lead to the broker if its selector does not match the labels of the broker's pod, or if its
+``targetPort`` names a port that the pod lacks. The connection keeps its target, and gets a closed `NetworkPath` that
+explains the mistake. A connection that reaches the pod must also pass the `NetworkPolicies`.
 
-Decides whether Kubernetes NetworkPolicies block the connection of a link or a client.
-
-A connection needs ingress at the server's pod, and egress and DNS at the client's pod. Each answer is True, False or
-None for unknown. A path is reported as closed only if an answer is certainly False.
-
-A *party* is one of the two pods. A *foreign* policy belongs to a network plugin, such as Cilium, and is not evaluated.
-
-Reports a running client whose Kubernetes Service selects only a broker without replicas.
-
-Such a broker belongs to no deployment, so no check of a connection sees it.
+A running client may also use a Service that selects only a broker without replicas. Such a broker belongs to no
+deployment, so no check of a connection sees it. `stopped_broker_faults` reports that client.
 """
 
 from __future__ import annotations
@@ -134,32 +126,15 @@ class PodPaths:
         return NetworkPath(is_open=False, reason=message, advice=advice, settings=(missed.at.related(label),))
 
 
-def _missing_port(target: PackagedBroker, host: str, port: int | None) -> NetworkPath | None:
-    """Return the closed path to a Service whose named target port the broker's pod lacks."""
-    name = target.placement.missing_ports.get((host.rstrip("."), port or 0))
-    if name is None or target.placement.pod is None:
-        return None
-    if name.value in NOT_TCP:
-        message, setting = phrase("port-not-forwarded", host=host, port=port), name.related("the caller uses TCP")
-        return NetworkPath(is_open=False, reason=message, advice="set `protocol: TCP`", settings=(setting,))
-    declared = listed(sorted(target.placement.pod.ports))
-    label = f"the pod has the ports {declared}" if declared else "the pod has no named port"
-    message = phrase("target-port-missing", host=host, name=name.value, broker=target.name)
-    advice = "set `targetPort` to the number of the broker's listener, or give that container port this name"
-    return NetworkPath(is_open=False, reason=message, advice=advice, settings=(name.related(label),))
-
-
-class _Check(NamedTuple):
-    """Whether the policies of the pod `party` allow one kind of traffic that a link needs. None means unknown."""
-
-    is_allowed: bool | None
-    party: PodEndpoint
-    direction: Direction
-    is_dns: bool = False
-
-
 class NetworkPolicies:
-    """The policies of all `projects`, and those elsewhere in the repository, which may or may not be applied."""
+    """The policies of all `projects`, and those elsewhere in the repository, which may or may not be applied.
+
+    A connection needs ingress at the server's pod, and egress and DNS at the client's pod. Each answer is True, False
+    or None for unknown. A path is reported as closed only if an answer is certainly False.
+
+    A *party* is one of the two pods. A *foreign* policy belongs to a network plugin, such as Cilium, and is not
+    evaluated.
+    """
 
     def __init__(self, projects: Sequence[Project], surroundings: Surroundings) -> None:
         self._surroundings = surroundings
@@ -283,6 +258,49 @@ class NetworkPolicies:
         return self._surroundings.mentions(rb"_SERVICE_HOST|_TCP_ADDR|(?i:node-?local-?dns)")
 
 
+def stopped_broker_faults(unanswered: Sequence[tuple[ClientEnd, str]], repository: Repository) -> Iterator[Problem]:
+    """Yield one problem for each stopped broker that is needed. `unanswered` has the hosts that lead to no broker."""
+    stopped = {
+        workload_of(service): (project, service)
+        for project in repository.projects
+        for service in project.stopped
+        if service.pod and broker_distribution(service)
+    }
+    for project, broker in stopped.values():
+        place = place_of(project.file, project.variant, repository.claims.workspace.root_of(project.file))
+        for client, host in unanswered:
+            if client.placement is None or are_apart(client.place.environments, place.environments):
+                continue
+            source = Packaged(client, client.home.project, client.placement)
+            if _leads_only_to(broker, project.file, source, host=host, repository=repository):
+                yield graded(_problem(project, broker, source.name, host), _doubt(broker, source, repository))
+                break
+
+
+def _missing_port(target: PackagedBroker, host: str, port: int | None) -> NetworkPath | None:
+    """Return the closed path to a Service whose named target port the broker's pod lacks."""
+    name = target.placement.missing_ports.get((host.rstrip("."), port or 0))
+    if name is None or target.placement.pod is None:
+        return None
+    if name.value in NOT_TCP:
+        message, setting = phrase("port-not-forwarded", host=host, port=port), name.related("the caller uses TCP")
+        return NetworkPath(is_open=False, reason=message, advice="set `protocol: TCP`", settings=(setting,))
+    declared = listed(sorted(target.placement.pod.ports))
+    label = f"the pod has the ports {declared}" if declared else "the pod has no named port"
+    message = phrase("target-port-missing", host=host, name=name.value, broker=target.name)
+    advice = "set `targetPort` to the number of the broker's listener, or give that container port this name"
+    return NetworkPath(is_open=False, reason=message, advice=advice, settings=(name.related(label),))
+
+
+class _Check(NamedTuple):
+    """Whether the policies of the pod `party` allow one kind of traffic that a link needs. None means unknown."""
+
+    is_allowed: bool | None
+    party: PodEndpoint
+    direction: Direction
+    is_dns: bool = False
+
+
 def _is_allowed(party: PodEndpoint, is_isolated: bool | None, has_rule: bool | None) -> bool | None:
     """Return whether an isolated pod allows some traffic. A missing rule proves nothing if the pod is uncertain."""
     if has_rule is False and (is_isolated is None or party.pod.creator is Creator.UNKNOWN):
@@ -325,25 +343,6 @@ def _message(check: _Check, source: str, target: str) -> str:
     if check.direction is Direction.EGRESS:
         return phrase("policy-blocks-egress", source=source, target=target)
     return phrase("policy-blocks-ingress", source=source, target=target)
-
-
-def stopped_broker_faults(unanswered: Sequence[tuple[ClientEnd, str]], repository: Repository) -> Iterator[Problem]:
-    """Yield one problem for each stopped broker that is needed. `unanswered` has the hosts that lead to no broker."""
-    stopped = {
-        workload_of(service): (project, service)
-        for project in repository.projects
-        for service in project.stopped
-        if service.pod and broker_distribution(service)
-    }
-    for project, broker in stopped.values():
-        place = place_of(project.file, project.variant, repository.claims.workspace.root_of(project.file))
-        for client, host in unanswered:
-            if client.placement is None or are_apart(client.place.environments, place.environments):
-                continue
-            source = Packaged(client, client.home.project, client.placement)
-            if _leads_only_to(broker, project.file, source, host=host, repository=repository):
-                yield graded(_problem(project, broker, source.name, host), _doubt(broker, source, repository))
-                break
 
 
 def _leads_only_to(broker: Service, file: str, source: Packaged[ClientEnd], host: str, repository: Repository) -> bool:

@@ -2,13 +2,12 @@
 
 With `widen`, a reader treats each topic filter that it cannot evaluate as one that matches everything.
 
-Finds the configuration files that a broker's container holds, but that no broker loads.
+Not all configuration in a container applies:
 
-Recognises a container that only mounts a broker's configuration, such as an editor or a backup job.
-
-Removes the configuration that may not apply, so that a deployment can also be checked without it.
-
-This covers config fragments under a condition that momlint cannot evaluate, and commands in documents.
+- A *bystander*, such as an editor or a backup job, only mounts a broker's configuration.
+- A broker's container may hold files that no broker loads. `unloaded_links` examines those.
+- An *optional fragment* lies under a condition that momlint cannot evaluate, or is a command in a document.
+  `without_optional_fragments` removes these, so that the deployment can also be checked without them.
 """
 
 from __future__ import annotations
@@ -86,34 +85,6 @@ def read_loose(
     return broker if consulted == broker.consulted else replace(broker, consulted=consulted)
 
 
-@once_per_run
-def _env_values(data: bytes) -> dict[str, str]:
-    from momlint.source.env_variables import parse_env
-
-    return parse_env(data)[0]
-
-
-@once_per_run
-def _env_file(folder: str, root: str) -> str | None:
-    """Return the nearest ``.env`` file between `folder` and `root`, or None."""
-    root = os.path.abspath(root)
-    while True:
-        candidate = plain_path(os.path.normpath(os.path.join(folder, ".env")).replace(os.sep, "/"))
-        if os.path.isfile(candidate) and Access(root).has(candidate):
-            return candidate
-        if os.path.abspath(folder) == root:
-            return None
-        folder = os.path.join(folder, os.pardir)
-
-
-def access_to(files: Sequence[str], workspace: Workspace) -> Access:
-    """Return the read permissions for packaging files that are read together."""
-    access = workspace.access(files[0]).with_input_roots([*dict.fromkeys(map(workspace.root_of, files))][1:])
-    access.excludes = workspace.excludes
-    access.kept = workspace.kept
-    return access
-
-
 def read_projects(format_: str, files: Sequence[str], workspace: Workspace) -> list[Project]:
     """Read packaging files together. They may refer to files below any of their roots."""
     entry = FORMATS[format_]
@@ -184,6 +155,34 @@ def read_service(
         assumed = Prerequisite(at, "Kubernetes accepts the fields that momlint does not check, and runs the pod", None)
         broker = replace(broker, prerequisites=(*broker.prerequisites, assumed))
     return broker
+
+
+@once_per_run
+def _env_values(data: bytes) -> dict[str, str]:
+    from momlint.source.env_variables import parse_env
+
+    return parse_env(data)[0]
+
+
+@once_per_run
+def _env_file(folder: str, root: str) -> str | None:
+    """Return the nearest ``.env`` file between `folder` and `root`, or None."""
+    root = os.path.abspath(root)
+    while True:
+        candidate = plain_path(os.path.normpath(os.path.join(folder, ".env")).replace(os.sep, "/"))
+        if os.path.isfile(candidate) and Access(root).has(candidate):
+            return candidate
+        if os.path.abspath(folder) == root:
+            return None
+        folder = os.path.join(folder, os.pardir)
+
+
+def access_to(files: Sequence[str], workspace: Workspace) -> Access:
+    """Return the read permissions for packaging files that are read together."""
+    access = workspace.access(files[0]).with_input_roots([*dict.fromkeys(map(workspace.root_of, files))][1:])
+    access.excludes = workspace.excludes
+    access.kept = workspace.kept
+    return access
 
 
 def _with_mount_variables(problems: Iterable[Problem], service: Service) -> Iterator[Problem]:

@@ -1,9 +1,10 @@
-"""Reduces a project without a broker of its own, such as an AWS root module, to the facts that grouping needs.
+"""Reduces brokers and projects to the plain data that grouping needs.
 
-Such a project joins others only through its `Joinable`. Grouping can therefore use a *seal*: a small record without any
-text, which the cache may keep. *Unsealing* returns the whole project, and may read its files again.
+A broker becomes a `BrokerOutline`, so that other processes can read its files.
 
-Reduces a broker to the plain data that grouping needs, so that other processes can read the files.
+A project without a broker of its own, such as an AWS root module, joins others only through its `Joinable`. Grouping
+can therefore use a *seal*: a small record without any text, which the cache may keep. *Unsealing* returns the whole
+project, and may read its files again.
 """
 
 from __future__ import annotations

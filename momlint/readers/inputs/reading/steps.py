@@ -1,16 +1,13 @@
-"""Runs the steps that read projects. A step reads one Terraform root module, one template, or one group of them.
+"""Runs the steps that read projects, within limits on time and memory.
 
-Each step has its own time limit, and may run on another core. If all its projects can be sealed (see
-`momlint.readers.inputs.reading.outlines`), a later run takes their seals from the cache. It repeats the step only if a
-check needs the whole projects.
-
-Limits the memory that the projects of a run use.
+A step reads one Terraform root module, one template, or one group of them. Each step has its own time limit, and may
+run on another core. If all its projects can be sealed (see `momlint.readers.inputs.reading.outlines`), a later run
+takes their seals from the cache. It repeats the step only if a check needs the whole projects.
 
 A parsed Terraform root module needs hundreds of times the size of its files. The first projects stay in memory as
-objects, so that a small repository is read once and never packed. Each later one is compressed (see `packed`) as soon
-as it has been read. A *join* merges projects that use each other's resources (see `stacks`), and needs them as objects.
-
-Keeps projects and brokers as compressed bytes, which need about a thirtieth of the memory of the objects.
+objects, so that a small repository is read once and never packed. `pack` compresses each later one as soon as it has
+been read, to about a thirtieth of the memory. A *join* merges projects that use each other's resources (see `stacks`),
+and needs them as objects.
 """
 
 from __future__ import annotations
@@ -61,22 +58,6 @@ class ReadingStep(NamedTuple):
     files: Sequence[str]
 
 
-class _Reading(NamedTuple):
-    """The outcome of a step.
-
-    If a project cannot be sealed, `unsealed` has all projects. Otherwise `seals` describes them, and they are kept
-    either as objects in `whole` or as compressed bytes in `packed`.
-    """
-
-    queries: set[Query]
-    unsealed: list[Project] | None = None
-    seals: Sequence[Seal] = ()
-    whole: Sequence[Whole] | None = None
-    packed: Sequence[bytes | None] = ()
-    #: The packed texts in which the step has marked credentials. The excerpts of other deployments must mask them too.
-    marked: bytes | None = None
-
-
 def run_steps(steps: Sequence[ReadingStep], workspace: Workspace) -> list[list[Project] | None]:
     """Return the projects of each step, or their stand-ins. The entry is None if the step has failed or timed out."""
     # A trial edit replaces files, so the answers of the file system do not apply to it.
@@ -100,6 +81,22 @@ def run_steps(steps: Sequence[ReadingStep], workspace: Workspace) -> list[list[P
                 store.put(reader.key, reading.seals, reading.queries)
             results[number] = reader.projects_of(reading)
     return results
+
+
+class _Reading(NamedTuple):
+    """The outcome of a step.
+
+    If a project cannot be sealed, `unsealed` has all projects. Otherwise `seals` describes them, and they are kept
+    either as objects in `whole` or as compressed bytes in `packed`.
+    """
+
+    queries: set[Query]
+    unsealed: list[Project] | None = None
+    seals: Sequence[Seal] = ()
+    whole: Sequence[Whole] | None = None
+    packed: Sequence[bytes | None] = ()
+    #: The packed texts in which the step has marked credentials. The excerpts of other deployments must mask them too.
+    marked: bytes | None = None
 
 
 class _Reader:

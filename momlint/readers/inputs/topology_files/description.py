@@ -3,7 +3,7 @@
 A deployment may consist of several unconnected topologies, its *parts*. Each part gets its *share* of the file: the
 entries that name its brokers.
 
-Gives deployed brokers and clusters the names that their design uses for them.
+If the file is a design, the deployed brokers and clusters get the names that it uses for them.
 """
 
 from __future__ import annotations

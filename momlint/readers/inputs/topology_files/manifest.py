@@ -1,8 +1,7 @@
 """Reads and joins the configuration files that a manifest names.
 
-A manifest is a topology file whose brokers have a ``config`` key.
-
-Resolves a manifest's remaining addresses through the Compose projects that run its configuration files.
+A manifest is a topology file whose brokers have a ``config`` key. If addresses remain unresolved, `packaged_peers`
+resolves them through the Compose projects that run those files.
 """
 
 from __future__ import annotations
