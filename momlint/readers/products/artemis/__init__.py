@@ -1,7 +1,7 @@
 """Reads ActiveMQ Artemis: ``broker.xml``, broker properties, container images and the Kubernetes operator.
 
 This module describes the product for the registry. Start with `reader`, which fills the records of `model` for one
-broker. `linking` then adds the routes that depend on several brokers, such as those of a cluster.
+broker. `links` then adds the routes that depend on several brokers, such as those of a cluster.
 
 Brokers with the same UDP group or JGroups channel discover each other if one project starts them, or else if they lie
 in the nearest folder that holds several brokers. If a cluster has only one file and its connector has a placeholder,

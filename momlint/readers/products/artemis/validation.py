@@ -204,7 +204,7 @@ def remove_misplaced(config: ArtemisConfig, core: XmlElement) -> None:
 def _in_effect(element: XmlElement) -> bool:
     """Return whether a list has a member, or a switch that defaults to true is off."""
     if element.name == "security-settings":
-        return False  # `refusals` reports the settings that concern a link.
+        return False  # `security` reports the settings that concern a link.
     if element.text is not None:
         return element.text.text.lower() not in ArtemisConfig.true
     return not all(map(is_observer, element.children))

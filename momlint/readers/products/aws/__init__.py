@@ -1,8 +1,8 @@
 """Reads Amazon SNS, SQS and EventBridge from Terraform and CloudFormation, and checks each link between resources.
 
-Start with `model`, which defines entities and links. `packaging` builds that model from the input, `judging` checks one
-link, and `network` turns the results into routes and findings. `filters` analyses event patterns, `losses` finds faults
-other than missing permissions, and `joining` merges deployments that refer to each other.
+Start with `model`, which defines entities and links. `packaging` builds that model from the input, `link_checks` checks
+one link, and `network` turns the results into routes and findings. `filters` analyses event patterns, `losses` finds
+faults other than missing permissions, and `joining` merges deployments that refer to each other.
 """
 
 from momlint.model.network.protocols import Family

@@ -1,7 +1,7 @@
 """Loads the catalogues that list each product's settings, with their types, ranges and releases.
 
-``NAME.json`` in this folder holds one catalogue. `checking` compares a configuration with it, and `rules` checks
-several settings together::
+``NAME.json`` in this folder holds one catalogue. `checking` compares a configuration with it. A catalogue has this
+form::
 
     {
       "title": "Kafka",

@@ -5,10 +5,12 @@ secret.
 
 `broken_rules` checks the rules across settings. Each product lists its rules in a table::
 
-RULES = (
-    at_most("replica.fetch.wait.max.ms", "replica.lag.time.max.ms"),
-    SettingRule(("listeners", "advertised.listeners"), _unbound_listener, "add the listener to `{0}`", since=(3, 0)),
-)
+    RULES = (
+        at_most("replica.fetch.wait.max.ms", "replica.lag.time.max.ms"),
+        SettingRule(
+            ("listeners", "advertised.listeners"), _unbound_listener, "add the listener to `{0}`", since=(3, 0)
+        ),
+    )
 """
 
 from __future__ import annotations

@@ -94,7 +94,7 @@ MIRRORMAKER = Product(
     images=r"(?:apache|bitnami|bitnamilegacy)/kafka",
     packaging=f"{__name__}.packaging:PACKAGING",
     design=f"{__name__}.mirrors.designs:mirror_of",
-    writer=f"{__name__}.mirrors.writer:MirrorMakerWriter",
+    writer=f"{__name__}.mirrors.reader:MirrorMakerWriter",
     switches=(
         SuggestedEdit(
             r"^[ \t]*(?P<a>[\w-]+)->(?P<b>[\w-]+)\..*(?:\n[ \t]*(?P=a)->(?P=b)\..*)*",

@@ -1,4 +1,4 @@
-"""Links Kafka servers and mirrors into one network. `mirrors.mirror_links` handles the mirrors."""
+"""Links Kafka servers and mirrors into one network. `mirrors.links` handles the mirrors."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 """Reads the MQTT brokers Mosquitto, VerneMQ, NanoMQ, EMQX and RSMB, and links them by their bridges.
 
 This module registers the products. Start with `server`, which holds the settings that all of them share. Then read
-`mosquitto`, a typical reader, and `listeners`, which links the brokers. The `emqx` modules also read NanoMQ.
+`mosquitto`, a typical reader, and `links`, which links the brokers. The `emqx` modules also read NanoMQ.
 """
 
 from momlint.base.spelling import SuggestedEdit, swap
@@ -66,12 +66,12 @@ FAMILY = Family(
     "mqtt",
     may_copy_per_filter=True,
     has_fixed_filters=True,
-    link=f"{__name__}.listeners:link",
+    link=f"{__name__}.links:link",
     review=f"{__name__}.unknown_topics:review",
     facts=f"{__name__}.facts:facts",
     clusters=f"{__name__}.stores:clusters",
-    accounts=f"{__name__}.applications:accounts",
-    client_rights=f"{__name__}.client_rights:client_rights",
+    accounts=f"{__name__}.accounts:accounts",
+    client_rights=f"{__name__}.accounts:client_rights",
     client_protocols=("mqtt",),
 )
 _SUFFIXES = (".conf", ".config")
@@ -97,10 +97,10 @@ MOSQUITTO = Product(
     detect=_is_mosquitto,
     read=f"{__name__}.mosquitto:read",
     launch=f"{__name__}.mosquitto:launch",
-    isolation=f"{__name__}.isolation:without_clusters",
+    isolation=f"{__name__}.clusters:without_clusters",
     images="eclipse-mosquitto",
     packaging=f"{__name__}.packaging:PACKAGING",
-    writer=f"{__name__}.bridge_writer:MosquittoWriter",
+    writer=f"{__name__}.writer:MosquittoWriter",
     switches=(_DIRECTION, _NO_DIRECTION, _ONE_LEVEL),
     include_advice="to start the bridge, put the file in a folder that `include_dir` names in the main file",
 )
@@ -123,10 +123,10 @@ VERNEMQ = Product(
     detect=_is_vernemq,
     read=f"{__name__}.vernemq:read",
     launch=f"{__name__}.vernemq:launch",
-    isolation=f"{__name__}.isolation:of_vernemq",
+    isolation=f"{__name__}.clusters:of_vernemq",
     images="vernemq/vernemq|erlio/docker-vernemq",
     packaging=f"{__name__}.packaging:PACKAGING",
-    writer=f"{__name__}.bridge_writer:VerneMQWriter",
+    writer=f"{__name__}.writer:VerneMQWriter",
     switches=(_DIRECTION,),
 )
 NANOMQ = Product(
@@ -138,11 +138,11 @@ NANOMQ = Product(
     detect=_is_nanomq,
     read=f"{__name__}.emqx:read_nanomq",
     launch=f"{__name__}.emqx:launch_nanomq",
-    isolation=f"{__name__}.isolation:without_clusters",
+    isolation=f"{__name__}.clusters:without_clusters",
     images="(?:emqx|nanomq)/nanomq",
     comments=("#", "//"),
     packaging=f"{__name__}.packaging:PACKAGING",
-    writer=f"{__name__}.hocon_writer:HoconWriter",
+    writer=f"{__name__}.writer:HoconWriter",
     switches=(_FORWARDS, _DISABLED, _ONE_LEVEL),
 )
 EMQX = Product(
@@ -154,10 +154,10 @@ EMQX = Product(
     detect=_is_emqx,
     read=f"{__name__}.emqx:read",
     launch=f"{__name__}.emqx:launch",
-    isolation=f"{__name__}.isolation:of_emqx",
+    isolation=f"{__name__}.clusters:of_emqx",
     images="^emqx|library/emqx|emqx/emqx(?:-enterprise|-ee)?",
     comments=("#", "//"),
     packaging=f"{__name__}.packaging:PACKAGING",
-    writer=f"{__name__}.hocon_writer:HoconWriter",
+    writer=f"{__name__}.writer:HoconWriter",
     switches=(_INGRESS, _DISABLED, _ONE_LEVEL),
 )

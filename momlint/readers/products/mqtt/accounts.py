@@ -1,6 +1,6 @@
-"""States what an MQTT broker lets an application do. Only Mosquitto's access control is evaluated.
+"""States what an MQTT broker lets its clients do. Only Mosquitto's access control is evaluated.
 
-Lists what any client may do at a Mosquitto broker, whichever login and listener it uses.
+`accounts` answers for one application. `client_rights` answers for any client, whichever login and listener it uses.
 """
 
 from __future__ import annotations
@@ -63,6 +63,29 @@ def accounts(network: Network) -> Callable[[Broker, ClientSession], Account | No
         return account_of_user(session.user)._replace(options=(imposed,))
 
     return account
+
+
+def client_rights(network: Network) -> Callable[[Broker, str], ClientRights | None]:
+    """Return the function that describes a broker. Its result is None unless one known ACL rules all listeners."""
+    servers = (server_of(broker) for broker in network.brokers.values() if broker.kind == "mosquitto")
+    of_links = {name.common_name for server in servers for name in server.certificates.values()}
+
+    def rights(broker: Broker, _key: str) -> ClientRights | None:
+        server = server_of(broker)
+        if broker.kind != "mosquitto" or server.mounts or not (server.has_final_listeners and broker.ports_known):
+            return None
+        accesses = [access for port, access in server.access.items() if port is not None]
+        if not accesses or not broker.is_fully_read or any(access.at != accesses[0].at for access in accesses):
+            return None
+        access = accesses[0]
+        if any(need.is_met is False and not need.links for need in broker.prerequisites):
+            return None  # The broker does not start, which has its own finding.
+        if access.at is None or any(other.rules is None for other in accesses):
+            return None
+        users = dict.fromkeys([*(user for user in access.rules_by_user if user), ""])
+        return ClientRights(access.at, users, partial(_grants, access), SYNTAX, of_links)
+
+    return rights
 
 
 def _mount_point(broker: Broker, port: int | None) -> str | None:
@@ -189,29 +212,6 @@ def _right(rights: dict[Direction, TopicRight], mount: str, use: ApplicationUse,
 def _need(action: str, name: str) -> RequiredRight:
     description = phrase("right-on", action="publish to" if action == "write" else "receive", kind="topic", name=name)
     return RequiredRight((action,), name, description, f"allow `topic {action} {name}` in the user's ACL lines")
-
-
-def client_rights(network: Network) -> Callable[[Broker, str], ClientRights | None]:
-    """Return the function that describes a broker. Its result is None unless one known ACL rules all listeners."""
-    servers = (server_of(broker) for broker in network.brokers.values() if broker.kind == "mosquitto")
-    of_links = {name.common_name for server in servers for name in server.certificates.values()}
-
-    def rights(broker: Broker, _key: str) -> ClientRights | None:
-        server = server_of(broker)
-        if broker.kind != "mosquitto" or server.mounts or not (server.has_final_listeners and broker.ports_known):
-            return None
-        accesses = [access for port, access in server.access.items() if port is not None]
-        if not accesses or not broker.is_fully_read or any(access.at != accesses[0].at for access in accesses):
-            return None
-        access = accesses[0]
-        if any(need.is_met is False and not need.links for need in broker.prerequisites):
-            return None  # The broker does not start, which has its own finding.
-        if access.at is None or any(other.rules is None for other in accesses):
-            return None
-        users = dict.fromkeys([*(user for user in access.rules_by_user if user), ""])
-        return ClientRights(access.at, users, partial(_grants, access), SYNTAX, of_links)
-
-    return rights
 
 
 def _grants(access: ListenerAccess, user: str, direction: Direction) -> list[Grant]:

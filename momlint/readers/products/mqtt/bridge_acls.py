@@ -1,11 +1,11 @@
-"""Applies the ACLs of the remote brokers to a bridge, which may have a standby address.
+"""Applies the ACLs of the remote brokers to a bridge, and lists the rights that bridges and users need at Mosquitto.
 
-A route has one set of filters for all its addresses. The result is therefore exact only if their ACLs agree.
+A bridge may have a standby address. A route has one set of filters for all its addresses. The result is therefore exact
+only if their ACLs agree.
 
-Lists the ACL rights that bridges and users need at a Mosquitto broker.
-
-Each function returns `Login` records, which pair the required rights with the grants in the ACL. The checks that all
-products share report the missing rights. `peer` is the name of the broker that has the ACL.
+`topic_logins`, `will_login` and `user_logins` return `Login` records, which pair the required rights with the grants in
+the ACL. The checks that all products share report the missing rights. `peer` is the name of the broker that has the
+ACL.
 """
 
 from __future__ import annotations
@@ -29,32 +29,6 @@ from momlint.readers.products.mqtt.server import ListenerAccess, server_of
 #: The only topics under ``$SYS`` that Mosquitto lets a client publish, whatever its ACL or plugins allow.
 _STATES: Final = "$SYS/broker/connection/+/state"
 _RENAME: Final = "Mosquitto reserves `$SYS/`; give the line a remote prefix outside it, such as `bridges/`"
-
-
-class BridgeTarget(NamedTuple):
-    """The broker and the port that an address of a bridge leads to. `name` is the broker's name in reports."""
-
-    address: Address
-    broker: BrokerBuilder
-    name: str
-    port: int | None
-
-    @property
-    def access(self) -> ListenerAccess:
-        """Return the access control of the listener."""
-        return server_of(self.broker).access_at(self.port)
-
-
-class Allowed(NamedTuple):
-    """The filters of a route that an ACL certainly allows, and those that it may allow. None means unknown."""
-
-    least: tuple[Filter, ...] | None = None
-    most: tuple[Filter, ...] | None = None
-
-    @property
-    def is_exact(self) -> bool:
-        """Return whether the ACL was evaluated in full."""
-        return self.least is not None and self.least == self.most
 
 
 def with_acls(
@@ -82,6 +56,32 @@ def with_acls(
     for _, (least, _) in limits:
         route = route.may_block(() if least is None or any(entry.denied for entry in least) else least)
     return route, limits
+
+
+class BridgeTarget(NamedTuple):
+    """The broker and the port that an address of a bridge leads to. `name` is the broker's name in reports."""
+
+    address: Address
+    broker: BrokerBuilder
+    name: str
+    port: int | None
+
+    @property
+    def access(self) -> ListenerAccess:
+        """Return the access control of the listener."""
+        return server_of(self.broker).access_at(self.port)
+
+
+class Allowed(NamedTuple):
+    """The filters of a route that an ACL certainly allows, and those that it may allow. None means unknown."""
+
+    least: tuple[Filter, ...] | None = None
+    most: tuple[Filter, ...] | None = None
+
+    @property
+    def is_exact(self) -> bool:
+        """Return whether the ACL was evaluated in full."""
+        return self.least is not None and self.least == self.most
 
 
 def _allowed(broker: BrokerBuilder, route: Route, access: ListenerAccess) -> Allowed:

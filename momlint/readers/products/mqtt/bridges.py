@@ -1,7 +1,4 @@
-"""Converts Mosquitto and VerneMQ bridges, which have the same topic lines, to routes.
-
-Derives the guarantees of a Mosquitto or VerneMQ bridge from its settings.
-"""
+"""Converts Mosquitto and VerneMQ bridges, which have the same topic lines, to routes with their guarantees."""
 
 from __future__ import annotations
 
@@ -44,6 +41,64 @@ SWITCHES: Final = ("cleansession", "local_cleansession", "start_type", "bridge_o
 _TLS_KEYS: Final = ("bridge_cafile", "bridge_capath", "bridge_psk")
 _IDENTIFIERS: Final = ("connection", "address", "addresses", "remote_clientid", "clientid", "local_clientid")
 _ON: Final = ("true", "1", "on")
+
+
+def add_connection(broker: BrokerBuilder, bridge: BridgeSettings, *, widen: bool) -> None:
+    """Add the routes of a bridge, at most one in each direction. See `ReaderContext.widen`.
+
+    A message that matches several topic lines crosses once, and the first line with a prefix renames it. The lines with
+    prefixes therefore come first.
+    """
+    known = [evaluated for topic in bridge.topics if (evaluated := _evaluated(broker, bridge, topic, widen=widen))]
+    usable = [_unshared(broker, topic) for topic in known if not _is_wrong(broker, topic)]
+    if not bridge.addresses:
+        return
+    usable.sort(key=_renames, reverse=True)
+    remote, extent = End(addresses=tuple(bridge.addresses)), bridge.at.to(bridge.end or bridge.at)
+    if len(bridge.addresses) > 1:
+        remote = _with_return(remote, bridge.values.get("round_robin"))
+    guarantees = bridge_guarantees(dict(bridge.settings), tls=bridge.tls)
+    digest = settings_digest(bridge.settings) if broker.kind == "mosquitto" else ""
+    for outward in (True, False):
+        lines = [topic for topic in usable if (topic.outward if outward else topic.inward)]
+        if not lines:
+            continue
+        filters, levels = [_filter(topic, outward=outward) for topic in lines], [topic.qos for topic in lines]
+        broker.routes.append(
+            Route(
+                f"{bridge.name}.{'out' if outward else 'in'}",
+                min([topic.at for topic in lines], key=_READING_ORDER),
+                outward,
+                with_levels(broker, filters, levels),
+                remote,
+                durability=bridge_durability(
+                    broker, bridge.values, bridge.at, outward=outward, has_standby=len(remote.addresses) > 1
+                ),
+                per_replica=True,
+                bridge=bridge.name,
+                is_self_contained=broker.kind == "mosquitto",
+                connection=bridge.name if bridge.guarded else f"{bridge.name} {'out' if outward else 'in'}",
+                echoes=bridge.remote_echoes if outward else bridge.local_echoes,
+                guarantees=guarantees,
+                qos={topic.at: int(topic.qos) for topic in lines if topic.qos in ("1", "2")},
+                extent=extent,
+                unmodelled=_unmodelled(bridge, filters, levels),
+                settings=digest,
+                size_limit=bridge.size_limit if outward else None,
+            )
+        )
+    if (
+        bridge.doubt
+        or bridge.addresses[0].unknown
+        or unknown_names(bridge.client_id.text if bridge.client_id else bridge.name)
+    ):
+        return  # A client id clash would not be certain.
+    if bridge.client_id is not None:
+        broker.client_ids.append(
+            ClientId(bridge.client_id.text, explicit=True, address=bridge.addresses[0], at=bridge.client_id.at)
+        )
+    else:
+        broker.client_ids.append(ClientId(bridge.name, explicit=False, address=bridge.addresses[0], at=bridge.at))
 
 
 @dataclass(slots=True)
@@ -111,64 +166,6 @@ def _with_return(remote: End, round_robin: Token | None) -> End:
     if unknown_names(round_robin.text):
         return remote
     return remote._replace(returns=round_robin.text == "false", returns_at=round_robin.at)
-
-
-def add_connection(broker: BrokerBuilder, bridge: BridgeSettings, *, widen: bool) -> None:
-    """Add the routes of a bridge, at most one in each direction. See `ReaderContext.widen`.
-
-    A message that matches several topic lines crosses once, and the first line with a prefix renames it. The lines with
-    prefixes therefore come first.
-    """
-    known = [evaluated for topic in bridge.topics if (evaluated := _evaluated(broker, bridge, topic, widen=widen))]
-    usable = [_unshared(broker, topic) for topic in known if not _is_wrong(broker, topic)]
-    if not bridge.addresses:
-        return
-    usable.sort(key=_renames, reverse=True)
-    remote, extent = End(addresses=tuple(bridge.addresses)), bridge.at.to(bridge.end or bridge.at)
-    if len(bridge.addresses) > 1:
-        remote = _with_return(remote, bridge.values.get("round_robin"))
-    guarantees = bridge_guarantees(dict(bridge.settings), tls=bridge.tls)
-    digest = settings_digest(bridge.settings) if broker.kind == "mosquitto" else ""
-    for outward in (True, False):
-        lines = [topic for topic in usable if (topic.outward if outward else topic.inward)]
-        if not lines:
-            continue
-        filters, levels = [_filter(topic, outward=outward) for topic in lines], [topic.qos for topic in lines]
-        broker.routes.append(
-            Route(
-                f"{bridge.name}.{'out' if outward else 'in'}",
-                min([topic.at for topic in lines], key=_READING_ORDER),
-                outward,
-                with_levels(broker, filters, levels),
-                remote,
-                durability=bridge_durability(
-                    broker, bridge.values, bridge.at, outward=outward, has_standby=len(remote.addresses) > 1
-                ),
-                per_replica=True,
-                bridge=bridge.name,
-                is_self_contained=broker.kind == "mosquitto",
-                connection=bridge.name if bridge.guarded else f"{bridge.name} {'out' if outward else 'in'}",
-                echoes=bridge.remote_echoes if outward else bridge.local_echoes,
-                guarantees=guarantees,
-                qos={topic.at: int(topic.qos) for topic in lines if topic.qos in ("1", "2")},
-                extent=extent,
-                unmodelled=_unmodelled(bridge, filters, levels),
-                settings=digest,
-                size_limit=bridge.size_limit if outward else None,
-            )
-        )
-    if (
-        bridge.doubt
-        or bridge.addresses[0].unknown
-        or unknown_names(bridge.client_id.text if bridge.client_id else bridge.name)
-    ):
-        return  # A client id clash would not be certain.
-    if bridge.client_id is not None:
-        broker.client_ids.append(
-            ClientId(bridge.client_id.text, explicit=True, address=bridge.addresses[0], at=bridge.client_id.at)
-        )
-    else:
-        broker.client_ids.append(ClientId(bridge.name, explicit=False, address=bridge.addresses[0], at=bridge.at))
 
 
 def _unmodelled(bridge: BridgeSettings, filters: list[Filter], levels: list[str]) -> str:

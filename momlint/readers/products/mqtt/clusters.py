@@ -1,6 +1,7 @@
-"""Reads how an EMQX node finds the other nodes of its cluster, and reports the clusters that may carry messages.
+"""States whether the settings of an MQTT broker join its replicas into a cluster.
 
-States whether the settings of an MQTT broker join its replicas.
+`read_seeds` reads how an EMQX node finds the other nodes, and `report_clusters` reports the clusters that may carry
+messages.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
-"""Reads an EMQX or NanoMQ broker: its configuration layers and its listeners.
+"""Reads an EMQX or NanoMQ broker: its configuration layers, its listeners and its broker-wide settings.
 
-Reads the broker-wide settings of EMQX and NanoMQ, and reports those that are not modelled.
+`read_settings` reports the settings that are not modelled.
 """
 
 from __future__ import annotations

@@ -1,14 +1,10 @@
 """Converts the MQTT bridges, connectors and rules of EMQX and NanoMQ to routes.
 
-Bridges to other systems, such as databases, are not routes.
+Each route gets its connection and login, its guarantees and its durability. Bridges to other systems, such as
+databases, are not routes.
 
-States how a bridge or a connector of EMQX or NanoMQ connects and logs in.
-
-Derives the guarantees and the durability of an EMQX or NanoMQ bridge from its settings.
-
-Finds the bridge settings that NanoMQ's HOCON parser ignores or cannot use. These depend on the version.
-
-A file without a stated version may be for any release that understands it.
+NanoMQ's HOCON parser ignores some bridge settings, and cannot use others. Both depend on the version. A file without a
+stated version may be for any release that understands it.
 """
 
 from __future__ import annotations

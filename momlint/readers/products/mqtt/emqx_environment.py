@@ -1,6 +1,6 @@
 """Converts the ``EMQX_*`` variables of a container to the highest layer of EMQX's configuration.
 
-Converts the ``EMQX_BRIDGE__MQTT__*`` variables of an EMQX 4 container to settings of its bridge plugin.
+In EMQX 4, the ``EMQX_BRIDGE__MQTT__*`` variables become settings of the bridge plugin.
 """
 
 from __future__ import annotations
@@ -38,19 +38,6 @@ _STOCK_BRIDGE: Final = {
 }
 
 
-def with_upper_case_names(container: Container) -> Container:
-    """Return a container of EMQX 5 or later with one spelling for the variables of its settings.
-
-    The prefix ``EMQX_`` must be in upper case. EMQX converts the rest to lower case, and applies the variables in the
-    order of their names. A name without ``__`` stays as it is, because a start script may read it.
-    """
-    environment = dict(container.environment)
-    for name in sorted(container.environment):
-        if name.startswith("EMQX_") and "__" in name and not name.isupper():
-            environment[name.upper()] = environment.pop(name)
-    return container._replace(environment=environment)
-
-
 def add_environment(broker: BrokerBuilder, environment: Mapping[str, Sourced]) -> int | None:
     """Add the supported variables to `broker` as HOCON. Return the text's number, or None if there are none."""
     names = (name for name in sorted(environment) if re.match(SUPPORTED, name) and not name.endswith("PASSWORD"))
@@ -68,22 +55,6 @@ def add_environment(broker: BrokerBuilder, environment: Mapping[str, Sourced]) -
     name = f"{broker.id}/environment.hocon"
     file, broker.origins[name] = builder.build(name)
     return add_text(broker, file)
-
-
-def bridge_variables(container: Container, context: ReaderContext) -> dict[str, Scalar]:
-    """Return the variables that certainly configure a bridge. EMQX 5 ignores them, and EMQX 4 needs the plugin."""
-    version, plugins = context.version, container.environment.get("EMQX_LOADED_PLUGINS")
-    if not version.numbers or version.at_least(5) or "CUTTLEFISH_ENV_OVERRIDE_PREFIX" in container.environment:
-        return {}
-    if plugins is None or "emqx_bridge_mqtt" not in re.findall(r"\w+", plugins.value):
-        return {}
-    variables = {}
-    for name, value in container.environment.items():
-        match = _VARIABLE.fullmatch(name)
-        # Before 4.3, the entrypoint only replaces the settings that the plugin's file lists.
-        if match and "\n" not in value.value and (version.at_least(4, 3) or match[1].lower() == _STOCK_NAME):
-            variables[name] = Scalar.of(value)
-    return variables
 
 
 def add_bridge_variables(broker: BrokerBuilder, container: Container, variables: Mapping[str, Scalar]) -> int | None:
@@ -108,6 +79,35 @@ def add_bridge_variables(broker: BrokerBuilder, container: Container, variables:
     name = f"{broker.id}/environment.conf"
     file, broker.origins[name] = builder.build(name)
     return add_text(broker, file)
+
+
+def with_upper_case_names(container: Container) -> Container:
+    """Return a container of EMQX 5 or later with one spelling for the variables of its settings.
+
+    The prefix ``EMQX_`` must be in upper case. EMQX converts the rest to lower case, and applies the variables in the
+    order of their names. A name without ``__`` stays as it is, because a start script may read it.
+    """
+    environment = dict(container.environment)
+    for name in sorted(container.environment):
+        if name.startswith("EMQX_") and "__" in name and not name.isupper():
+            environment[name.upper()] = environment.pop(name)
+    return container._replace(environment=environment)
+
+
+def bridge_variables(container: Container, context: ReaderContext) -> dict[str, Scalar]:
+    """Return the variables that certainly configure a bridge. EMQX 5 ignores them, and EMQX 4 needs the plugin."""
+    version, plugins = context.version, container.environment.get("EMQX_LOADED_PLUGINS")
+    if not version.numbers or version.at_least(5) or "CUTTLEFISH_ENV_OVERRIDE_PREFIX" in container.environment:
+        return {}
+    if plugins is None or "emqx_bridge_mqtt" not in re.findall(r"\w+", plugins.value):
+        return {}
+    variables = {}
+    for name, value in container.environment.items():
+        match = _VARIABLE.fullmatch(name)
+        # Before 4.3, the entrypoint only replaces the settings that the plugin's file lists.
+        if match and "\n" not in value.value and (version.at_least(4, 3) or match[1].lower() == _STOCK_NAME):
+            variables[name] = Scalar.of(value)
+    return variables
 
 
 def _defaults(bridge: str, broker: BrokerBuilder, container: Container) -> Mapping[str, str]:

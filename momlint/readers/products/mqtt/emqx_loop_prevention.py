@@ -1,11 +1,11 @@
-"""Models the MQTT 3 bridge flag of EMQX (``bridge_mode``) and NanoMQ (``no_local_v4``).
+"""Applies the loop prevention of EMQX and NanoMQ to their bridges.
 
-The flag asks the remote broker not to echo a client's messages. The local broker still forwards what it receives. The
-reader calls `record_flag`. Linking calls `apply_flags`, because the effect depends on the remote broker.
+The actions and sources of an EMQX connector have two settings. ``no_local`` stops the remote broker's echo.
+``direct_dispatch`` hides a received message from the local rules.
 
-Applies EMQX's loop prevention to the actions and sources of a connector.
-
-``no_local`` stops the remote broker's echo. ``direct_dispatch`` hides a received message from the local rules.
+MQTT 3 has the bridge flag, which is ``bridge_mode`` in EMQX and ``no_local_v4`` in NanoMQ. The flag asks the remote
+broker not to echo a client's messages. The local broker still forwards what it receives. The reader calls
+`record_flag`. Linking calls `apply_flags`, because the effect depends on the remote broker.
 """
 
 from __future__ import annotations
@@ -28,6 +28,36 @@ from momlint.readers.products.settings import NOT_MODELLED
 from momlint.readers.products.support import support_of
 from momlint.source.gaps import Effect
 from momlint.source.template_variables import unknown_names
+
+
+def prevent_echoes(
+    broker: BrokerBuilder, sessions: Mapping[str, ConnectorSession], direct: Mapping[At, ConfigEntry], *, widen: bool
+) -> None:
+    """Model both settings where the result is exact, and report them elsewhere.
+
+    `direct` holds each ``direct_dispatch`` setting by the source location of its filter. With `widen`, a route whose
+    setting cannot be modelled keeps its filters. Otherwise it forwards nothing.
+    """
+    routes = broker.routes
+    for name, session in sessions.items():
+        no_local = _no_local(broker, session, widen=widen)
+        if no_local or any(entry.at in direct for number in session.channels for entry in routes[number].filters):
+            for number in session.channels:
+                echoes = not (routes[number].outward and no_local)
+                routes[number] = routes[number]._replace(connection=f"connectors.{name}", echoes=echoes)
+        user = text_of(session.connector.get("username"))
+        if user is not None and not unknown_names(user.text):
+            server_of(broker).users.update((routes[number].connection, user.text) for number in session.channels)
+    for number, route in enumerate(routes):
+        settings = [direct[entry.at] for entry in route.filters if entry.at in direct]
+        if not settings:
+            continue
+        others = (other for other in routes if other.outward and other.connection != route.connection)
+        is_direct = [*map(value_of, settings)] == ["true"] * len(route.filters)
+        if is_direct and not any(feeds(route, other) for other in others):
+            routes[number] = route._replace(echoes=False)
+        else:
+            _report(broker, number, settings[0], widen=widen)
 
 
 def record_flag(
@@ -87,36 +117,6 @@ class ConnectorSession(NamedTuple):
 
     connector: Map
     channels: dict[int, Map]
-
-
-def prevent_echoes(
-    broker: BrokerBuilder, sessions: Mapping[str, ConnectorSession], direct: Mapping[At, ConfigEntry], *, widen: bool
-) -> None:
-    """Model both settings where the result is exact, and report them elsewhere.
-
-    `direct` holds each ``direct_dispatch`` setting by the source location of its filter. With `widen`, a route whose
-    setting cannot be modelled keeps its filters. Otherwise it forwards nothing.
-    """
-    routes = broker.routes
-    for name, session in sessions.items():
-        no_local = _no_local(broker, session, widen=widen)
-        if no_local or any(entry.at in direct for number in session.channels for entry in routes[number].filters):
-            for number in session.channels:
-                echoes = not (routes[number].outward and no_local)
-                routes[number] = routes[number]._replace(connection=f"connectors.{name}", echoes=echoes)
-        user = text_of(session.connector.get("username"))
-        if user is not None and not unknown_names(user.text):
-            server_of(broker).users.update((routes[number].connection, user.text) for number in session.channels)
-    for number, route in enumerate(routes):
-        settings = [direct[entry.at] for entry in route.filters if entry.at in direct]
-        if not settings:
-            continue
-        others = (other for other in routes if other.outward and other.connection != route.connection)
-        is_direct = [*map(value_of, settings)] == ["true"] * len(route.filters)
-        if is_direct and not any(feeds(route, other) for other in others):
-            routes[number] = route._replace(echoes=False)
-        else:
-            _report(broker, number, settings[0], widen=widen)
 
 
 def _no_local(broker: BrokerBuilder, session: ConnectorSession, *, widen: bool) -> bool:

@@ -1,13 +1,11 @@
 """Reads the rules of EMQX that send messages to a bridge or republish them.
 
-Reads the blocks, filters and topic templates that the bridges and rules of EMQX and NanoMQ share.
+`parse_sql` parses the SQL of a rule as far as it decides topics. The tokens and clauses follow EMQX's ``rulesql``.
+`TopicReader` reads the blocks, filters and topic templates, which the bridges of EMQX and NanoMQ have too.
 
-Parses the SQL of a rule as far as it decides topics. The tokens and clauses follow EMQX's ``rulesql``.
-
-Models the rules that republish a broker's own messages, and their loop prevention.
-
-EMQX marks a republished message with the rule's id, and that rule does not republish it again. The next rule replaces
-the mark, so two rules can loop. A split-horizon group for each rule has the same effect.
+`republishing` models a rule that republishes the broker's own messages. EMQX marks a republished message with the
+rule's id, and that rule does not republish it again. The next rule replaces the mark, so two rules can loop. A
+split-horizon group for each rule has the same effect.
 """
 
 from __future__ import annotations
@@ -57,51 +55,6 @@ _NAME: Final = re.compile(r'[A-Za-z][\w$@~]*|".*"', re.DOTALL)
 _REFERENCE: Final = re.compile(r"\$\{\.?(\w+)\}")
 #: The greatest nesting of ``concat`` and length of a value that are evaluated.
 _MAX_DEPTH, _MAX_LENGTH = 20, 1_000
-
-
-class RuleStatement(NamedTuple):
-    """A rule's SQL.
-
-    `fields` holds the value of each selected field as a topic template, or None if it depends on more than the topic.
-    """
-
-    topics: tuple[str, ...]
-    fields: Mapping[str, str | None]
-    has_condition: bool
-    is_loop: bool
-
-    def lacks_topic(self, template: str) -> bool:
-        """Return whether an action's topic template refers to ``topic``, although the rule does not select it."""
-        return "topic" in _REFERENCE.findall(template) and "topic" not in self.fields
-
-    def applied(self, template: str, missing: str) -> str | None:
-        """Return a template in terms of the message's own topic, or None if ``topic`` has an unknown value.
-
-        `missing` replaces a ``topic`` that is not selected. Other fields without a known value stay as they are.
-        """
-        if "topic" in _REFERENCE.findall(template) and self.fields.get("topic", missing) is None:
-            return None
-        values = {"topic": missing, **self.fields}
-
-        def value(reference: re.Match[str]) -> str:
-            known = values.get(reference[1])
-            return reference[0] if known is None else known
-
-        return _REFERENCE.sub(value, template)
-
-
-class EmqxRule(NamedTuple):
-    """An enabled rule that publishes MQTT messages. `topics` are those of its ``FROM`` clause."""
-
-    name: str
-    sql: Token
-    topics: list[Token]
-    actions: list[Value]
-    statement: RuleStatement
-
-    def actions_to(self, name: str) -> list[ConfigScalar]:
-        """Return the actions that send to the bridge or action `name`."""
-        return [action for action in self.actions if isinstance(action, ConfigScalar) and action.text == f"mqtt:{name}"]
 
 
 class TopicReader:
@@ -409,6 +362,51 @@ class RuleReader(TopicReader):
                 self.skip(direct.at, phrase("direct-dispatch-too-new", assumed=assumed), "upgrade EMQX, or remove it")
         if sql in server_of(self.broker).conditional:
             server_of(self.broker).conditional.add(at)
+
+
+class RuleStatement(NamedTuple):
+    """A rule's SQL.
+
+    `fields` holds the value of each selected field as a topic template, or None if it depends on more than the topic.
+    """
+
+    topics: tuple[str, ...]
+    fields: Mapping[str, str | None]
+    has_condition: bool
+    is_loop: bool
+
+    def lacks_topic(self, template: str) -> bool:
+        """Return whether an action's topic template refers to ``topic``, although the rule does not select it."""
+        return "topic" in _REFERENCE.findall(template) and "topic" not in self.fields
+
+    def applied(self, template: str, missing: str) -> str | None:
+        """Return a template in terms of the message's own topic, or None if ``topic`` has an unknown value.
+
+        `missing` replaces a ``topic`` that is not selected. Other fields without a known value stay as they are.
+        """
+        if "topic" in _REFERENCE.findall(template) and self.fields.get("topic", missing) is None:
+            return None
+        values = {"topic": missing, **self.fields}
+
+        def value(reference: re.Match[str]) -> str:
+            known = values.get(reference[1])
+            return reference[0] if known is None else known
+
+        return _REFERENCE.sub(value, template)
+
+
+class EmqxRule(NamedTuple):
+    """An enabled rule that publishes MQTT messages. `topics` are those of its ``FROM`` clause."""
+
+    name: str
+    sql: Token
+    topics: list[Token]
+    actions: list[Value]
+    statement: RuleStatement
+
+    def actions_to(self, name: str) -> list[ConfigScalar]:
+        """Return the actions that send to the bridge or action `name`."""
+        return [action for action in self.actions if isinstance(action, ConfigScalar) and action.text == f"mqtt:{name}"]
 
 
 def _has_other_input(rule: EmqxRule) -> bool:

@@ -3,7 +3,7 @@
 Keys are dotted paths. Maps with the same key are merged; for other values, the last one wins. ``#`` and ``//`` start
 comments. An unquoted ``${NAME}`` refers to another setting, or else to a variable.
 
-Looks up values in a parsed EMQX or NanoMQ configuration.
+`entry_at` and the functions after it look up values in the result.
 """
 
 from __future__ import annotations
@@ -63,11 +63,6 @@ _FLAT: Final = re.compile(
 _LONGEST_PATH: Final = 40
 
 
-def is_flat(text: str) -> bool:
-    """Return whether a configuration has the flat format."""
-    return _FLAT.search(text) is not None
-
-
 def read_hocon(
     broker: BrokerBuilder, context: ReaderContext | None, layers: Sequence[int] = (0,), *, flat_layer: int | None = None
 ) -> Map:
@@ -85,6 +80,11 @@ def read_hocon(
     except BadSyntax as error:
         broker.report("MOM101", error.at, error.why, "use fewer nested substitutions")
     return root
+
+
+def is_flat(text: str) -> bool:
+    """Return whether a configuration has the flat format."""
+    return _FLAT.search(text) is not None
 
 
 def _read_flat(broker: BrokerBuilder, number: int, variables: Mapping[str, str], root: Map) -> None:

@@ -3,14 +3,12 @@
 `link` runs after all brokers are read. A broker echoes if it sends a bridge's own messages back over that bridge. A
 route that `may_block` has filters that are not certain to pass a message.
 
-Splits a bridge into parallel routes if it sends a duplicate for each matching filter.
+`split_copies` handles a bridge that sends a duplicate for each matching filter. A route forwards each message once.
+Some brokers send ``a/b`` twice over a bridge with the filters ``a/#`` and ``+/b``. The filters are therefore divided
+into layers that have no overlaps inside them, and each layer becomes a route.
 
-A route forwards each message once. Some brokers send ``a/b`` twice over a bridge with the filters ``a/#`` and ``+/b``.
-The filters are therefore divided into layers that have no overlaps inside them, and each layer becomes a route.
-
-Applies Mosquitto's ``use_username_as_clientid`` to the bridges that connect to such a listener.
-
-Finds the topics that an MQTT client of another product, such as a pipeline, consumes or publishes.
+`replace_client_ids` applies Mosquitto's ``use_username_as_clientid`` to the bridges that connect to such a listener.
+`attachment` finds the topics that an MQTT client of another product, such as a pipeline, consumes or publishes.
 """
 
 from __future__ import annotations

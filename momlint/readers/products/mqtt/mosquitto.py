@@ -4,9 +4,8 @@
 and passes the other lines to `Listeners`. `RefusalChecker` sees every line, and reports those that stop the broker from
 starting. A gap is template text that momlint cannot evaluate.
 
-Reports an ``include_dir`` that holds only an example of its bridge. The real file often has a password.
-
-Reads a ``topic`` line of a Mosquitto bridge.
+`report_examples` reports an ``include_dir`` that holds only an example of its bridge. The real file often has a
+password.
 """
 
 from __future__ import annotations

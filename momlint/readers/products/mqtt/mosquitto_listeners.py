@@ -3,9 +3,8 @@
 The reader in `mosquitto` passes each line that is not part of a bridge to `Listeners.read`, and then calls `finish`. A
 setting belongs to the preceding ``listener`` line or to the whole broker.
 
-States the files that a Mosquitto container needs in order to start, and to connect its bridges.
-
-States whom a Mosquitto listener admits: its TLS, its users and its limits on the CONNECT packet.
+`Admission` states whom a listener admits: its TLS, its users and its limits on the CONNECT packet. `NeededFiles` states
+the files that a container needs in order to start, and to connect its bridges.
 """
 
 from __future__ import annotations
@@ -74,14 +73,6 @@ CERTIFICATE_LOGINS: Final = ("use_identity_as_username", "use_subject_as_usernam
 #: With one of these, a listener may refuse a connection for a reason that momlint does not evaluate.
 _OTHER_CONDITIONS: Final = ("clientid_prefixes", "accept_protocol_versions", "enable_proxy_protocol")
 _LIMITS: Final = frozenset(("retain_available", "max_qos", "maximum_qos", "max_keepalive"))
-
-
-@dataclass(slots=True)
-class _Listener:
-    port: int | None
-    settings: dict[str, MosquittoLine] = field(default_factory=dict)
-    host: str = ""
-    at: At | None = None
 
 
 class Listeners:
@@ -316,7 +307,15 @@ class Listeners:
         try:
             return self.context.files.read(self.broker.file, line.value) if line else None
         except (OSError, ValueError):
-            return None  # `listeners.link` reports the unknown rules if a bridge connects.
+            return None  # `links.link` reports the unknown rules if a bridge connects.
+
+
+@dataclass(slots=True)
+class _Listener:
+    port: int | None
+    settings: dict[str, MosquittoLine] = field(default_factory=dict)
+    host: str = ""
+    at: At | None = None
 
 
 def _reach_assumptions(listener: _Listener, at: At) -> Iterator[Prerequisite]:

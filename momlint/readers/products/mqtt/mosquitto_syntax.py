@@ -1,9 +1,8 @@
 """Splits a ``mosquitto.conf`` into settings, and looks up their names.
 
-Finds the carriage returns that an editor shows as line ends, and Mosquitto does not.
-
 Mosquitto splits its files only at line feeds. With the line ends of classic Mac OS, a file is therefore one line, and
-one that starts with a comment has no settings at all.
+one that starts with a comment has no settings at all. `first_joined_line` finds the carriage returns that an editor
+shows as line ends, and Mosquitto does not.
 """
 
 from __future__ import annotations
@@ -33,6 +32,18 @@ _IGNORE_COMMENT: Final = re.compile(r"[ \t]#[ \t#]{0,4}momlint")
 CONVERT: Final = "convert the line ends to LF"
 #: A line that no line feed ends, and the next one that is not blank.
 _JOINED_LINES: Final = re.compile(r"(?<![^\r\n])([^\r\n]*)\r(?=[ \t\r]*([^\s]))")
+
+
+def lines_of(broker: BrokerBuilder, number: int, variables: Mapping[str, str]) -> Iterator[MosquittoLine]:
+    """Yield the settings of one text in order. Tabs also separate words, although Mosquitto refuses them."""
+    file, text = broker.texts[number]
+    has_suppressions = "momlint" in text.text
+    # Most files need no rendering. The faster `_plain_line` handles neither templates nor suppression comments.
+    if has_suppressions or not file.endswith(".conf") or "\r" in text.text or MAY_BE_TEMPLATE(text.text):
+        rendered = FilledTemplate(broker, number, variables, _is_harmless)
+        if has_suppressions or rendered.source != text.text:
+            return _rendered_lines(rendered)
+    return filter(None, [_plain_line(line, row, number) for row, line in enumerate(text.lines)])
 
 
 @dataclass(slots=True, eq=False)
@@ -92,18 +103,6 @@ def is_known(key: str) -> bool:
 def flag_of(lines: Mapping[str, MosquittoLine], key: str, *, default: bool) -> bool | None:
     """Return the value of a Boolean setting, or None if it is a placeholder."""
     return _FLAG_VALUES.get(lines[key].arguments[0]) if key in lines else default
-
-
-def lines_of(broker: BrokerBuilder, number: int, variables: Mapping[str, str]) -> Iterator[MosquittoLine]:
-    """Yield the settings of one text in order. Tabs also separate words, although Mosquitto refuses them."""
-    file, text = broker.texts[number]
-    has_suppressions = "momlint" in text.text
-    # Most files need no rendering. The faster `_plain_line` handles neither templates nor suppression comments.
-    if has_suppressions or not file.endswith(".conf") or "\r" in text.text or MAY_BE_TEMPLATE(text.text):
-        rendered = FilledTemplate(broker, number, variables, _is_harmless)
-        if has_suppressions or rendered.source != text.text:
-            return _rendered_lines(rendered)
-    return filter(None, [_plain_line(line, row, number) for row, line in enumerate(text.lines)])
 
 
 @lru_cache(maxsize=1024)  # The files of a fleet have most lines in common.

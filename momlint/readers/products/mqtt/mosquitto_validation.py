@@ -1,11 +1,11 @@
 """Reports the settings that stop Mosquitto from starting (MOM813), for the broker's version.
 
-`mosquitto_values` checks each line alone. This module adds the faults that involve several lines: a wrong order, a
-repeated setting, and two listeners on one port. A `MosquittoRefusal` names the releases that refuse the line.
+`check_line` checks each line alone, as the parsers of Mosquitto 1.6, 2.0 and 2.1 do. `RefusalChecker` adds the faults
+that involve several lines: a wrong order, a repeated setting, and two listeners on one port. A `MosquittoRefusal` names
+the releases that refuse the line.
 
-States the settings of a container's Mosquitto that momlint does not validate. Each may keep it from starting.
-
-Checks one line of a ``mosquitto.conf`` as the parsers of Mosquitto 1.6, 2.0 and 2.1 do.
+`setting_assumptions` states the settings of a container that momlint does not validate. Each may keep the broker from
+starting.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """The settings of an MQTT broker that matter only together with another broker's.
 
-Describes where an MQTT broker keeps the messages of sessions and bridges. `stores` turns this into clusters.
+They include its `Storage`: where it keeps the messages of sessions and bridges. `stores` turns that into clusters.
 """
 
 from __future__ import annotations

@@ -1,9 +1,8 @@
 """Decides whether the messages of an MQTT bridge survive an outage.
 
 The sending broker must queue them. That is the bridge's own broker for outgoing topics, and the remote broker, in the
-bridge's session, for incoming ones.
-
-Reads how many messages Mosquitto queues for a bridge or a subscriber, and when it forgets a session.
+bridge's session, for incoming ones. `queue_limits` reads how many messages Mosquitto queues for a bridge or a
+subscriber, and `session_expiry` when it forgets a session.
 """
 
 from __future__ import annotations
@@ -45,40 +44,6 @@ _UNITS: Final = {"s": 1, "h": 3600, "d": 86_400, "w": 7 * 86_400, "m": 30 * 86_4
 _SESSION_EXPIRY: Final = LimitSetting("bridge_session_expiry_interval", 0, "4294967295")
 
 
-def qos_durability(broker: BrokerView, level: Token) -> Durability:
-    """Return the durability that follows from the QoS level of a subscription or publication."""
-    advice = "use QoS 1; a message may then arrive twice after an outage"
-    durability = lost_by(broker, level, level.text == "0", phrase("qos-0"), advice)
-    return durability._replace(lowers_qos=level.text == "0", needs_qos=True, is_absent=level.text == "0")
-
-
-def with_levels(broker: BrokerView, filters: Sequence[Filter], levels: Sequence[str]) -> tuple[Filter, ...]:
-    """Lower each topic line from `WITH_QOS` to its QoS level. It is unknown where an overlapping line may decide."""
-    if {*levels} <= {"1", "2"}:
-        return tuple(filters)
-    lines = [
-        entry._replace(durability=qos_durability(broker, Token(level or "0", entry.at)))
-        for entry, level in zip(filters, levels, strict=True)
-    ]
-    weak = [number for number, entry in enumerate(lines) if entry.durability.state != "kept"]
-    strong = [number for number, entry in enumerate(lines) if entry.durability.state == "kept"]
-    is_tested = len(weak) * len(strong) <= _MAX_PAIRS
-    doubtful: set[int] = set()
-    if is_tested:
-        for weak_index, strong_index in product(weak, strong):
-            if overlap(lines[weak_index].pattern, lines[strong_index].pattern):
-                doubtful.add(strong_index)
-                # A later line stands only for the topics that the earlier one leaves.
-                if weak_index < strong_index:
-                    doubtful.add(weak_index)
-    else:
-        doubtful.update(weak, strong)
-    for number in doubtful:
-        doubt = unknown(broker, lines[number].at, phrase("mixed-qos"), "use QoS 1 on all lines that overlap")
-        lines[number] = lines[number]._replace(durability=doubt)
-    return tuple(lines)
-
-
 def bridge_durability(
     broker: BrokerView, settings: Mapping[str, Token], at: At, *, outward: bool, has_standby: bool
 ) -> Durability:
@@ -117,6 +82,40 @@ def bridge_durability(
             kept = lost_by(broker, expiry, expiry.text != _FOREVER, reason, "use `mqttv311`, which has no expiry")
             parts.append(kept if kept is KEPT else kept.expiring(session_expiry(broker, expiry)))
     return worst(*parts)
+
+
+def qos_durability(broker: BrokerView, level: Token) -> Durability:
+    """Return the durability that follows from the QoS level of a subscription or publication."""
+    advice = "use QoS 1; a message may then arrive twice after an outage"
+    durability = lost_by(broker, level, level.text == "0", phrase("qos-0"), advice)
+    return durability._replace(lowers_qos=level.text == "0", needs_qos=True, is_absent=level.text == "0")
+
+
+def with_levels(broker: BrokerView, filters: Sequence[Filter], levels: Sequence[str]) -> tuple[Filter, ...]:
+    """Lower each topic line from `WITH_QOS` to its QoS level. It is unknown where an overlapping line may decide."""
+    if {*levels} <= {"1", "2"}:
+        return tuple(filters)
+    lines = [
+        entry._replace(durability=qos_durability(broker, Token(level or "0", entry.at)))
+        for entry, level in zip(filters, levels, strict=True)
+    ]
+    weak = [number for number, entry in enumerate(lines) if entry.durability.state != "kept"]
+    strong = [number for number, entry in enumerate(lines) if entry.durability.state == "kept"]
+    is_tested = len(weak) * len(strong) <= _MAX_PAIRS
+    doubtful: set[int] = set()
+    if is_tested:
+        for weak_index, strong_index in product(weak, strong):
+            if overlap(lines[weak_index].pattern, lines[strong_index].pattern):
+                doubtful.add(strong_index)
+                # A later line stands only for the topics that the earlier one leaves.
+                if weak_index < strong_index:
+                    doubtful.add(weak_index)
+    else:
+        doubtful.update(weak, strong)
+    for number in doubtful:
+        doubt = unknown(broker, lines[number].at, phrase("mixed-qos"), "use QoS 1 on all lines that overlap")
+        lines[number] = lines[number]._replace(durability=doubt)
+    return tuple(lines)
 
 
 def check_session(

@@ -1,17 +1,13 @@
-"""Reads the listeners and bridges of VerneMQ, from ``vernemq.conf`` and ``DOCKER_VERNEMQ_*`` variables.
+"""Reads the listeners, bridges and storage of VerneMQ, from ``vernemq.conf`` and ``DOCKER_VERNEMQ_*`` variables.
 
 ``try_private`` stops only the remote broker's echo: a bridge forwards the messages that it has received.
 
-Records the hop facts of VerneMQ, which decide whether a bridge can connect and log in.
+`read_topic` parses the topic line of a bridge, as ``vmq_bridge.schema`` does. A line is ``pattern [direction] [qos]
+[retain] [local-prefix remote-prefix]``. The first ``*`` stands for ``#``, and a prefix consists of whole levels.
 
-They are the broker's listeners and users, the connection of each bridge, and the need for the bridge plugin.
-
-Reads where VerneMQ keeps its offline messages and the queues of its bridges.
-
-Parses the topic line of a VerneMQ bridge, as ``vmq_bridge.schema`` does.
-
-A line is ``pattern [direction] [qos] [retain] [local-prefix remote-prefix]``. The first ``*`` stands for ``#``, and a
-prefix consists of whole levels.
+`HopFacts` records what decides whether a bridge can connect and log in: the broker's listeners and users, the
+connection of each bridge, and the need for the bridge plugin. `storage_of` reads where the broker keeps its offline
+messages and the queues of its bridges.
 """
 
 from __future__ import annotations

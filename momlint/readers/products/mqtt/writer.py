@@ -1,7 +1,4 @@
-"""Edits bridges in the line-based configuration files of Mosquitto and VerneMQ.
-
-Edits the bridges in the HOCON files of EMQX and NanoMQ.
-"""
+"""Edits MQTT bridges: in the line-based files of Mosquitto and VerneMQ, and in the HOCON files of EMQX and NanoMQ."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 """Reads Qpid Dispatch and Skupper routers, and links them to each other and to brokers.
 
-This module registers the product. Start with `model`, then `reader`, which builds one router, and `connections`, which
-links the routers. `address_space` and `broker_links` model the messages between a router network and brokers.
+This module registers the product. Start with `model`, then `reader`, which builds one router, and `links`, which
+links the routers. `broker_links` models the messages between a router network and brokers.
 """
 
 from momlint.model.facts.forwarding import FORWARDING

@@ -1,5 +1,5 @@
 """Parses, matches and solves EventBridge event patterns and SNS filter policies.
 
-Start with `model`. `parsing` builds a pattern, `matching` tests one message, and `examples` searches for a message that
+Start with `model`. `parsing` builds a pattern, `matching` tests one message, and `solving` searches for a message that
 passes some patterns and fails others.
 """

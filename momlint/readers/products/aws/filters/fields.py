@@ -1,6 +1,6 @@
 """Describes the values that each field of a message may have in a query, and builds messages from them.
 
-The search in `examples` does not try every value. It picks among *classes*: groups of values that no test in the query
+The search in `solving` does not try every value. It picks among *classes*: groups of values that no test in the query
 can tell apart (see `values`). An *option* is a tuple of classes for one field. An empty option means that the field is
 absent, and a longer one is an array.
 """

@@ -1,7 +1,7 @@
 """Finds the deployed links whose messages AWS drops: at a FIFO target, at a poller's filter or after their retention.
 
 A FIFO queue or topic may not accept a message. Each message needs a group id, and a deduplication id unless the
-destination derives one from the body. In this module, `fifo` is None for a standard queue or topic. Otherwise
+destination derives one from the body. In that check, `fifo` is None for a standard queue or topic. Otherwise
 `fifo.value` is True, or None if the setting is unknown.
 
 The filter of a poller may read the wrong layer of a message, and Lambda deletes the messages that do not match. A

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from momlint.readers.formats.packaging import EXCLUDE, KEY, Adapter, Aws, LinkSignature, Packaging, Terraform, Unread
 
-#: The types in `publishers.PUBLISHERS`, which discovery does not import.
+#: The types in `senders.PUBLISHERS`, which discovery does not import.
 _TERRAFORM_PUBLISHERS = (
     "aws_(?:db|dms|redshift)_event_subscription",
     "aws_autoscaling_(?:notification|lifecycle_hook)",

@@ -142,8 +142,8 @@ def open_awaited_buckets(stack: AwsStack, resources: ResourceSet) -> None:
     own_files = {resource.name.source.file for resource in resources.resources}
     files = files_matching(_WRITERS, resources.project.file, resources.access)
     for bucket in silent:
-        for file, text in files.items():
-            if file not in own_files and _may_switch_on(text, bucket):
+        for file, content in files.items():
+            if file not in own_files and _may_switch_on(content, bucket):
                 bucket.opening = bucket.label, phrase("aws-other-notification", file=file)
                 break
 

@@ -1,6 +1,7 @@
-"""Checks that the servers of a Kafka cluster can log in to each other, and that an authoriser admits them.
+"""Checks the logins that a Kafka cluster needs for itself: those of its servers and of its set-up commands.
 
-Finds the users of the certificates at a Kafka cluster, and checks that its set-up commands may do their work.
+`MemberLogins` checks that the servers can log in to each other, and that an authoriser admits them. `CertificateUsers`
+finds the user of each certificate, and checks that the set-up commands may do their work.
 
 A repository rarely has its certificates, so the name of a key store stands for the name in it. If the cluster knows no
 such user, that proves a fault only where other key stores do have the names of super users.

@@ -1,15 +1,14 @@
-"""Gives each mirrored topic the retention that MirrorMaker leaves it with.
-
-MirrorMaker creates a mirror with the configs of its source. Unless ``sync.topic.configs.enabled`` is false, it then
-keeps overwriting them: it sets each value that the source states, and deletes all others. So a mirror that a script
-creates with ``retention.ms=-1`` soon has the retention of its source, or else that of its own brokers.
-
-Adds the topics that mirrors create to the description of a Kafka cluster, for the analysis of failures.
+"""Adds the topics that mirrors create to the description of a Kafka cluster, for the analysis of failures.
 
 Each topic is a `Store`. Its `links` are the flows that read or write it, and that therefore depend on it.
 
 A flow creates two kinds of topic. A *remote topic* receives the mirrored messages, so its store has `is_topic` set. The
 mirror's *own topics* do not receive them, so their stores do not have it set.
+
+`with_copied_retention` gives each mirrored topic the retention that MirrorMaker leaves it with. MirrorMaker creates a
+mirror with the configs of its source. Unless ``sync.topic.configs.enabled`` is false, it then keeps overwriting them:
+it sets each value that the source states, and deletes all others. So a mirror that a script creates with
+``retention.ms=-1`` soon has the retention of its source, or else that of its own brokers.
 """
 
 from __future__ import annotations
@@ -53,16 +52,9 @@ _ANY_TOPIC: Final = ""
 _USE_DEFAULT_FACTOR: Final = -1
 
 
-class _Copying(NamedTuple):
-    """What one flow does to the retention of its mirrors. `location` is the setting that stops it, or the flow."""
-
-    link: Link
-    #: Whether it overwrites the retention of a topic that exists. None is unknown.
-    overwrites: bool | None
-    #: Whether it also copies a retention that is the default at the source.
-    copies_defaults: bool
-    location: Location
-    advice: str
+def with_mirrors(cluster: Cluster, replication: ClusterReplication, network: Network) -> Cluster:
+    """Return the cluster with the topics that mirrors create on it, and with the links that use each topic."""
+    return _with_idle_workers(_with_flows(cluster, replication, network), replication, network)
 
 
 def with_copied_retention(
@@ -82,6 +74,18 @@ def with_copied_retention(
         if stores == earlier:
             break
     return [cluster._replace(stores=tuple(stores[cluster.name].values())) for cluster in clusters]
+
+
+class _Copying(NamedTuple):
+    """What one flow does to the retention of its mirrors. `location` is the setting that stops it, or the flow."""
+
+    link: Link
+    #: Whether it overwrites the retention of a topic that exists. None is unknown.
+    overwrites: bool | None
+    #: Whether it also copies a retention that is the default at the source.
+    copies_defaults: bool
+    location: Location
+    advice: str
 
 
 def _copies_retention(flow: MirrorFlow) -> bool:
@@ -215,11 +219,6 @@ def _adds_prefix_of_topic(link: Link, topic: str) -> bool:
         if entry.add and not entry.denied and fnmatchcase(topic, entry.add + glob_of(entry.pattern)):
             return True
     return False
-
-
-def with_mirrors(cluster: Cluster, replication: ClusterReplication, network: Network) -> Cluster:
-    """Return the cluster with the topics that mirrors create on it, and with the links that use each topic."""
-    return _with_idle_workers(_with_flows(cluster, replication, network), replication, network)
 
 
 def _with_idle_workers(cluster: Cluster, replication: ClusterReplication, network: Network) -> Cluster:

@@ -1,6 +1,6 @@
-"""Works out how many replicas each topic of a Kafka cluster has, where they lie, and how many a write needs.
+"""Works out how a Kafka cluster stores each topic: its replicas, where they lie, how many a write needs, and how long.
 
-Works out how long a Kafka topic keeps its records, from its own configs or else from those of the brokers.
+The retention comes from the topic's own configs, or else from those of the brokers.
 """
 
 from __future__ import annotations

@@ -1,17 +1,12 @@
 """Turns each ``MirrorSourceConnector`` of Kafka Connect into a link between two clusters.
 
-Reports a checkpoint connector that names the remote topics differently from its source connector.
+The connectors come from files (`connectors_in`) and from calls to the REST API (`apply_requests`).
 
+`check_checkpoints` reports a checkpoint connector that names the remote topics differently from its source connector.
 In Kafka Connect, each connector has its own replication policy. The checkpoint connector translates the offsets of
 consumer groups under the names that its own policy gives.
 
-Collects Kafka Connect connectors from files and from calls to the REST API.
-
-Finds a flow whose target or producer refuses records that its source allows (MOM811).
-
-MirrorMaker copies a topic's own ``max.message.bytes`` to the remote topic. It copies no limit from a broker's file.
-
-Reads the size limits of a connector's producer and of the clusters at its ends.
+`check_target_sizes` compares the size limits of a connector's producer and of the clusters at its ends.
 """
 
 from __future__ import annotations
@@ -109,6 +104,48 @@ def add_connectors(
     reader.flows[:] = [flow._replace(emits=flow.emits or reader.emits) for flow in reader.flows]
     unique = {(problem.file, problem.span, problem.message): problem for problem in broker.problems}
     broker.problems[:] = unique.values()
+
+
+def connectors_in(file: str, text: Text) -> tuple[list[ConnectConnector], list[Problem]]:
+    """Return the connectors in a JSON or properties file, and its syntax error, if it has one."""
+    source = PackagingFile(file, text, folder_of(file))
+    if not text.text.lstrip().startswith(("{", "[")):
+        return list(_search(properties_table(source))), []
+    try:
+        return list(_search(parse_json(source.whole()))), []
+    except Invalid as error:
+        is_template = unknown_names(text.text) or "{%" in text.text
+        return [], [error.problem if is_template else as_fault(error.problem, "MOM101")]
+
+
+def apply_requests(broker: BrokerBuilder, requests: Sequence[ApiRequest]) -> list[ConnectConnector]:
+    """Return the connectors that exist after the calls. Report a body that is unknown in `broker`."""
+    connectors: dict[str, ConnectConnector] = {}
+    for request in requests:
+        body = request.body
+        match request.method, [segment.value for segment in request.path if segment.value]:
+            case ("POST", ["connectors"]) | ("PUT" | "PATCH", ["connectors", _, "config"]) if _is_unknown(body):
+                message = phrase("connector-config-unknown")
+                broker.incomplete(
+                    broker.at(request.at.sourced()),
+                    message,
+                    "save the connector's configuration as a JSON file, and check that file",
+                )
+            case "POST", ["connectors"]:
+                for connector in _search(body):
+                    connectors.setdefault(connector.name, connector)  # Connect refuses a name that exists.
+            case "PUT", ["connectors", name, "config"]:
+                running = name not in connectors or connectors[name].running
+                connectors.update(
+                    (name, ConnectConnector(name, connector.config, running)) for connector in _search(body)
+                )
+            case "PATCH", ["connectors", name, "config"] if name in connectors and isinstance(body, Table):
+                connectors[name] = connectors[name]._replace(config=overlaid(connectors[name].config, body))
+            case "PUT", ["connectors", name, "pause" | "stop" | "resume" as action] if name in connectors:
+                connectors[name] = connectors[name]._replace(running=action == "resume")
+            case "DELETE", ["connectors", name]:
+                connectors.pop(name, None)
+    return list(connectors.values())
 
 
 class _Reader(FlowReader):
@@ -332,18 +369,6 @@ class ConnectConnector(NamedTuple):
     running: bool = True
 
 
-def connectors_in(file: str, text: Text) -> tuple[list[ConnectConnector], list[Problem]]:
-    """Return the connectors in a JSON or properties file, and its syntax error, if it has one."""
-    source = PackagingFile(file, text, folder_of(file))
-    if not text.text.lstrip().startswith(("{", "[")):
-        return list(_search(properties_table(source))), []
-    try:
-        return list(_search(parse_json(source.whole()))), []
-    except Invalid as error:
-        is_template = unknown_names(text.text) or "{%" in text.text
-        return [], [error.problem if is_template else as_fault(error.problem, "MOM101")]
-
-
 def properties_table(source: PackagingFile) -> Table:
     """Return the settings of a properties file."""
 
@@ -376,36 +401,6 @@ def _text(table: Table, key: str) -> str:
     return value.value if isinstance(value, Scalar) else ""
 
 
-def apply_requests(broker: BrokerBuilder, requests: Sequence[ApiRequest]) -> list[ConnectConnector]:
-    """Return the connectors that exist after the calls. Report a body that is unknown in `broker`."""
-    connectors: dict[str, ConnectConnector] = {}
-    for request in requests:
-        body = request.body
-        match request.method, [segment.value for segment in request.path if segment.value]:
-            case ("POST", ["connectors"]) | ("PUT" | "PATCH", ["connectors", _, "config"]) if _is_unknown(body):
-                message = phrase("connector-config-unknown")
-                broker.incomplete(
-                    broker.at(request.at.sourced()),
-                    message,
-                    "save the connector's configuration as a JSON file, and check that file",
-                )
-            case "POST", ["connectors"]:
-                for connector in _search(body):
-                    connectors.setdefault(connector.name, connector)  # Connect refuses a name that exists.
-            case "PUT", ["connectors", name, "config"]:
-                running = name not in connectors or connectors[name].running
-                connectors.update(
-                    (name, ConnectConnector(name, connector.config, running)) for connector in _search(body)
-                )
-            case "PATCH", ["connectors", name, "config"] if name in connectors and isinstance(body, Table):
-                connectors[name] = connectors[name]._replace(config=overlaid(connectors[name].config, body))
-            case "PUT", ["connectors", name, "pause" | "stop" | "resume" as action] if name in connectors:
-                connectors[name] = connectors[name]._replace(running=action == "resume")
-            case "DELETE", ["connectors", name]:
-                connectors.pop(name, None)
-    return list(connectors.values())
-
-
 def _is_unknown(body: Value) -> bool:
     return not isinstance(body, Table) or isinstance(body.get("config"), Scalar)
 
@@ -426,7 +421,11 @@ class _ClusterLimit(NamedTuple):
 
 
 def check_target_sizes(brokers: Sequence[BrokerBuilder], names: Mapping[NodeId, str]) -> None:
-    """Report each flow whose target has the lowest limit. `names` has the cluster of each server and alias."""
+    """Report each flow whose target or producer refuses records that its source allows (MOM811).
+
+    MirrorMaker copies a topic's own ``max.message.bytes`` to the remote topic. It copies no limit from a broker's file.
+    `names` has the cluster of each server and alias.
+    """
     servers: dict[str, list[KafkaServer]] = defaultdict(list)
     for broker in brokers:
         if isinstance(broker.settings, KafkaServer):

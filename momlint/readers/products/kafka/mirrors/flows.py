@@ -3,19 +3,17 @@
 The default replication policy prefixes a topic with its source's alias, and skips a topic whose name contains the
 target's alias. The identity policy keeps names and has no loop prevention.
 
-Reads MirrorMaker's comma-separated lists of Java regular expressions as topic filters.
+A flow selects topics with comma-separated lists of Java regular expressions, which `read_topic_list` reads as topic
+filters. To compare these filters, `globs_of` writes them as globs, where ``*`` matches any text and ``?`` matches one
+character.
 
-Reports values that Kafka refuses, mostly because they have a trailing comment or quotes.
-
-A properties file treats both as part of the value. The checked settings are those that ``MirrorSourceConfig`` gives a
+`check_flow_values` reports the values that Kafka refuses, mostly because they have a trailing comment or quotes. A
+properties file treats both as part of the value. The checked settings are those that ``MirrorSourceConfig`` gives a
 type, and the replicas of a worker's own topics. One bad value stops the flow.
 
-Compares the globs of MirrorMaker's filters, where ``*`` matches any text and ``?`` matches one character.
-
-Normalises bootstrap addresses, so that two connectors which use one Kafka cluster get a common identifier.
-
-A *site* is one Kubernetes cluster or host. An address is *local* if it works only inside its site, as ``kafka:9092``
-does, and *external* otherwise.
+`identifiers` normalises bootstrap addresses, so that two connectors which use one Kafka cluster get a common
+identifier. A *site* is one Kubernetes cluster or host. An address is *local* if it works only inside its site, as
+``kafka:9092`` does, and *external* otherwise.
 """
 
 from __future__ import annotations
@@ -125,6 +123,16 @@ _STRIMZI_BROKER: Final = re.compile(r"-kafka-(?:[a-z0-9]{1,11}-)?\d+$")
 _STRIMZI_ROUTE: Final = re.compile(r"^([\w-]{1,63}-kafka-(?:[a-z0-9]{1,11}-)?)\d+(?=-[\w-]+\.apps\.)")
 
 
+def flow_of(broker: BrokerView, route_id: str) -> MirrorFlow | None:
+    """Return the flow that has a route, or None if the route is no flow."""
+    return next((flow for flow in flows_of(broker) if flow.route.id == route_id), None)
+
+
+def flows_of(broker: BrokerView) -> list[MirrorFlow]:
+    """Return the flows that were read so far."""
+    return broker.settings.flows if isinstance(broker.settings, MirrorFlows) else []
+
+
 class ListValue(NamedTuple):
     """A value that is already split into its items."""
 
@@ -198,16 +206,6 @@ class MirrorFlows(Settings):
     #: Whether API calls create the flows. No image or start script can then change their settings.
     are_requested: bool = False
     idle_workers: Sequence[IdleWorkers] = ()
-
-
-def flows_of(broker: BrokerView) -> list[MirrorFlow]:
-    """Return the flows that were read so far."""
-    return broker.settings.flows if isinstance(broker.settings, MirrorFlows) else []
-
-
-def flow_of(broker: BrokerView, route_id: str) -> MirrorFlow | None:
-    """Return the flow that has a route, or None if the route is no flow."""
-    return next((flow for flow in flows_of(broker) if flow.route.id == route_id), None)
 
 
 def idle_workers_of(mirror: BrokerView) -> Sequence[IdleWorkers]:

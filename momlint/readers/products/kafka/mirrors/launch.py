@@ -1,6 +1,7 @@
 """Reads the flows that a MirrorMaker container or a Kafka Connect worker runs.
 
-Reads MirrorMaker 1: a consumer and a producer that copy topics under the same names, without loop prevention.
+MirrorMaker 1 (`read_legacy`) is a consumer and a producer that copy topics under the same names, without loop
+prevention.
 """
 
 from __future__ import annotations

@@ -1,9 +1,8 @@
-"""Links the mirrors between Kafka clusters: it names their clusters, and sets the loop prevention of their flows.
+"""Links the mirrors between Kafka clusters: names their clusters, sets their loop prevention and applies the ACLs.
 
 A *flow* copies topics from one cluster to another. Each MirrorMaker file calls its clusters by its own *aliases*, so
-aliases that lead to the same servers are merged into one cluster first.
-
-Compares the topics and groups that a mirror uses with the ACLs of its users.
+aliases that lead to the same servers are merged into one cluster first. `apply_acls` compares the topics and groups
+that a mirror uses with the ACLs of its users.
 """
 
 from __future__ import annotations
@@ -55,6 +54,59 @@ _GLOB_CHARACTERS = frozenset([*ALPHABET, *"*?"])
 _WORKER_TOPICS: Final = re.compile(r"mm2-configs\..+\.internal\*")
 
 
+def link_flows(
+    linker: Linker, mirrors: Sequence[Broker], dialled: Mapping[NodeId, int], deployed: int
+) -> tuple[Names, set[NodeId]]:
+    """Give the mirrors their final routes. Return the names of their clusters, and the clusters that they write to.
+
+    `deployed` is the number of clusters that have servers. `dialled` identifies the one that each alias reaches.
+    """
+    names = _cluster_names(mirrors, dialled, linker.peers.names)
+    flows: list[_LinkedFlow] = []
+    for broker in linker.brokers:
+        flows += _linked_flows(broker, names)
+    once = _merge_repeats(flows)
+    if once:
+        _report_merged_connectors(flows)
+    required = _RequiredTopics(linker)
+    for linked in flows:
+        linked.route = _with_required_heartbeats(linked.flow, required.heartbeats)
+    # A written link may bring a record from a cluster that no mirror names.
+    unnamed = deployed + len(linker.manifest.others) if deployed and linker.manifest.declares_links else 0
+    linker.guard = {"once": once, **_loop_prevention(flows, names, required, unnamed)}
+    _skip_local_copies(flows)
+    for broker in linker.brokers:
+        broker.routes.clear()
+    for linked in flows:
+        if linked.runs:
+            linked.broker.routes.append(linked.route._replace(selector=_own_denials(linked, required)))
+    _report_twin_sites(linker.brokers)
+    return names, {NodeId(linked.broker.id, linked.flow.route.remote.key) for linked in flows}
+
+
+def apply_acls(linker: Linker, mirrors: Sequence[Broker], clusters: Sequence[Sequence[Broker]]) -> None:
+    """Record the logins of the mirrors at the `clusters`, and deny the topics for which they lack a right."""
+    if not clusters:
+        return
+    cluster_of = {server.id: number for number, servers in enumerate(clusters) for server in servers}
+
+    @cache
+    def accounts_of(number: int) -> ClusterAccounts:
+        return ClusterAccounts("", [server.settings_as(KafkaServer) for server in clusters[number]], set())
+
+    for mirror in mirrors:
+        builder, client = linker.by_id[mirror.id], as_client(mirror)
+        logins: dict[str | None, list[tuple[Login, Direction]]] = defaultdict(list)
+        for own in link_sessions(mirror):
+            if found := _login(client, own, linker.peers, lambda server: accounts_of(cluster_of[server.id])):
+                logins[own.route].append((found[0], own.direction))
+                if found[1].is_name_assumed:
+                    builder.assumed.add("certificate-names")
+        permitted = [_permitted(builder, route, logins[route.id]) for route in builder.routes]
+        builder.routes[:] = filter(None, permitted)
+        builder.logins += (login._replace(ends_process=True) for login, _ in logins[None] if login.missing)
+
+
 @dataclass(slots=True)
 class _LinkedFlow:
     """A flow of `broker` between two named clusters. Linking adds loop prevention to `route`, and may clear `runs`."""
@@ -101,36 +153,6 @@ class _RequiredTopics:
         while rest and rest not in self._publishers:
             rest = rest.partition(".")[2]
         return bool(rest)
-
-
-def link_flows(
-    linker: Linker, mirrors: Sequence[Broker], dialled: Mapping[NodeId, int], deployed: int
-) -> tuple[Names, set[NodeId]]:
-    """Give the mirrors their final routes. Return the names of their clusters, and the clusters that they write to.
-
-    `deployed` is the number of clusters that have servers. `dialled` identifies the one that each alias reaches.
-    """
-    names = _cluster_names(mirrors, dialled, linker.peers.names)
-    flows: list[_LinkedFlow] = []
-    for broker in linker.brokers:
-        flows += _linked_flows(broker, names)
-    once = _merge_repeats(flows)
-    if once:
-        _report_merged_connectors(flows)
-    required = _RequiredTopics(linker)
-    for linked in flows:
-        linked.route = _with_required_heartbeats(linked.flow, required.heartbeats)
-    # A written link may bring a record from a cluster that no mirror names.
-    unnamed = deployed + len(linker.manifest.others) if deployed and linker.manifest.declares_links else 0
-    linker.guard = {"once": once, **_loop_prevention(flows, names, required, unnamed)}
-    _skip_local_copies(flows)
-    for broker in linker.brokers:
-        broker.routes.clear()
-    for linked in flows:
-        if linked.runs:
-            linked.broker.routes.append(linked.route._replace(selector=_own_denials(linked, required)))
-    _report_twin_sites(linker.brokers)
-    return names, {NodeId(linked.broker.id, linked.flow.route.remote.key) for linked in flows}
 
 
 def _cluster_names(brokers: Sequence[Broker], dialled: Mapping[NodeId, int], names: Mapping[str, str]) -> Names:
@@ -395,29 +417,6 @@ def _linked_flows(broker: BrokerBuilder, names: Names) -> Iterator[_LinkedFlow]:
     for flow in flows_of(broker):
         source, target = (names[NodeId(broker.id, end.key)] for end in (flow.route.local, flow.route.remote))
         yield _LinkedFlow(broker, flow, source, target, flow.route, runs=flow.route.id in running)
-
-
-def apply_acls(linker: Linker, mirrors: Sequence[Broker], clusters: Sequence[Sequence[Broker]]) -> None:
-    """Record the logins of the mirrors at the `clusters`, and deny the topics for which they lack a right."""
-    if not clusters:
-        return
-    cluster_of = {server.id: number for number, servers in enumerate(clusters) for server in servers}
-
-    @cache
-    def accounts_of(number: int) -> ClusterAccounts:
-        return ClusterAccounts("", [server.settings_as(KafkaServer) for server in clusters[number]], set())
-
-    for mirror in mirrors:
-        builder, client = linker.by_id[mirror.id], as_client(mirror)
-        logins: dict[str | None, list[tuple[Login, Direction]]] = defaultdict(list)
-        for own in link_sessions(mirror):
-            if found := _login(client, own, linker.peers, lambda server: accounts_of(cluster_of[server.id])):
-                logins[own.route].append((found[0], own.direction))
-                if found[1].is_name_assumed:
-                    builder.assumed.add("certificate-names")
-        permitted = [_permitted(builder, route, logins[route.id]) for route in builder.routes]
-        builder.routes[:] = filter(None, permitted)
-        builder.logins += (login._replace(ends_process=True) for login, _ in logins[None] if login.missing)
 
 
 def _login(

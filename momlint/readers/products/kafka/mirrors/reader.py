@@ -1,7 +1,4 @@
-"""Reads MirrorMaker 2's ``mm2.properties``: the Kafka clusters and the enabled flows between them.
-
-Edits the flows of MirrorMaker 2.
-"""
+"""Reads and edits MirrorMaker 2's ``mm2.properties``: the Kafka clusters and the enabled flows between them."""
 
 from __future__ import annotations
 

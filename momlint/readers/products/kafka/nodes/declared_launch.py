@@ -1,7 +1,6 @@
 """Builds the records of a whole Kafka cluster that an operator or a chart declares.
 
-Reports the topics and users that a Strimzi cluster does not create, and the users that cannot log in.
-
+`entity_problems` reports the topics and users that a Strimzi cluster does not create, and the users that cannot log in.
 These checks run when the cluster has its requests, because other projects may add topics and users.
 """
 

@@ -1,8 +1,7 @@
-"""Checks that the listener settings of a Kafka server agree with each other, as ``KafkaConfig`` does.
+"""Parses and checks the listener settings of a Kafka server, and describes what a listener requires of its clients.
 
-Up to five settings name the same listener. If they disagree, the fault lies at the one that differs from the others.
-
-Parses the listener settings of a Kafka server, and describes what a listener requires of its clients.
+`listener_faults` checks that the settings agree with each other, as ``KafkaConfig`` does. Up to five settings name the
+same listener. If they disagree, the fault lies at the one that differs from the others.
 """
 
 from __future__ import annotations
@@ -33,6 +32,39 @@ from momlint.source.template_variables import unknown_names
 PROTOCOLS: Final = ("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL")
 _HOST_AND_PORT: Final = re.compile(r"\[?([0-9A-Za-z%._:-]*)\]?:([0-9]{1,5})")
 _LAST_PORT: Final = 65_535
+
+
+class ListenerPlan:
+    """The listeners of a server after Kafka's defaults, with the protocol and the purpose of each."""
+
+    def __init__(self, server: KafkaServer) -> None:
+        self.server = server
+        self.bound = _parse(_bound(server))
+        self.advertised = _parse(_advertised(server, self.bound))
+        self.controller_names = [name.upper() for name in server.get(CONTROLLER_NAMES).items]
+        named = server.get(INTER_BROKER_NAME)
+        #: The setting that selects the listener between brokers, and that listener. It is empty if it is unknown.
+        self.inter_broker_setting = server.get(INTER_BROKER_PROTOCOL) if named.text == "" else named
+        self.inter_broker_name = (self.inter_broker_setting.text or "").upper()
+        #: The protocol of each name, or None if the map is unknown.
+        self.protocols = self._protocols()
+
+    def protocol(self, name: str) -> str:
+        """Return the security protocol of a listener, or an empty string if it is unknown or invalid."""
+        protocol = (self.protocols or {}).get(name, "")
+        return protocol if protocol in PROTOCOLS else ""
+
+    def _protocols(self) -> dict[str, str] | None:
+        mapped = self.server.get(PROTOCOL_MAP)
+        if mapped.text is None:
+            return None
+        if mapped.text or PROTOCOL_MAP in self.server.values:
+            pairs = (item.upper().rpartition(":") for item in mapped.items)
+            return {name.strip(): protocol.strip() for name, _, protocol in pairs}
+        protocols = {protocol: protocol for protocol in PROTOCOLS}
+        if {*self.bound.names, *self.controller_names}.isdisjoint(PROTOCOLS[1:]):
+            protocols |= dict.fromkeys(self.controller_names, "PLAINTEXT")
+        return protocols
 
 
 def listener_faults(plan: ListenerPlan) -> Iterator[StartFault]:
@@ -222,39 +254,6 @@ def _parse(setting: ServerSetting) -> ListenerList:
             malformed.append(item)
     is_complete = len(entries) == len(items) and (setting.text is not None or bool(items))
     return ListenerList(setting, tuple(entries), is_complete, tuple(malformed))
-
-
-class ListenerPlan:
-    """The listeners of a server after Kafka's defaults, with the protocol and the purpose of each."""
-
-    def __init__(self, server: KafkaServer) -> None:
-        self.server = server
-        self.bound = _parse(_bound(server))
-        self.advertised = _parse(_advertised(server, self.bound))
-        self.controller_names = [name.upper() for name in server.get(CONTROLLER_NAMES).items]
-        named = server.get(INTER_BROKER_NAME)
-        #: The setting that selects the listener between brokers, and that listener. It is empty if it is unknown.
-        self.inter_broker_setting = server.get(INTER_BROKER_PROTOCOL) if named.text == "" else named
-        self.inter_broker_name = (self.inter_broker_setting.text or "").upper()
-        #: The protocol of each name, or None if the map is unknown.
-        self.protocols = self._protocols()
-
-    def protocol(self, name: str) -> str:
-        """Return the security protocol of a listener, or an empty string if it is unknown or invalid."""
-        protocol = (self.protocols or {}).get(name, "")
-        return protocol if protocol in PROTOCOLS else ""
-
-    def _protocols(self) -> dict[str, str] | None:
-        mapped = self.server.get(PROTOCOL_MAP)
-        if mapped.text is None:
-            return None
-        if mapped.text or PROTOCOL_MAP in self.server.values:
-            pairs = (item.upper().rpartition(":") for item in mapped.items)
-            return {name.strip(): protocol.strip() for name, _, protocol in pairs}
-        protocols = {protocol: protocol for protocol in PROTOCOLS}
-        if {*self.bound.names, *self.controller_names}.isdisjoint(PROTOCOLS[1:]):
-            protocols |= dict.fromkeys(self.controller_names, "PLAINTEXT")
-        return protocols
 
 
 def _before_3(server: KafkaServer, key: str) -> ServerSetting | None:

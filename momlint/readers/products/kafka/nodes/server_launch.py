@@ -4,7 +4,7 @@
 (`declared_launch`), a ``kafka-server-start`` command (`_add_command`), or the variables and files that an image's start
 script reads (`_add_image`). Setting `server.defaults` to None means that any unstated setting is unknown.
 
-Reports the topics and users that belong to no cluster, so that Strimzi ignores them (MOM808).
+`stray_problems` reports the declared topics and users that belong to no cluster, so that Strimzi ignores them (MOM808).
 """
 
 from __future__ import annotations

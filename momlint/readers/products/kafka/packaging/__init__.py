@@ -1,7 +1,7 @@
 """Reads Kafka and MirrorMaker from Strimzi resources, Terraform and scripts.
 
-This module registers them with the packaging formats. Start with `strimzi` for mirrors, and with `strimzi_members` for
-clusters, topics and users.
+This module registers them with the packaging formats. Start with `strimzi_mirrors` for mirrors, and with
+`strimzi_members` for clusters, topics and users.
 """
 
 from __future__ import annotations
@@ -35,14 +35,14 @@ def _affects_replication(path: Sequence[str], field: str) -> bool:
 
 _STRIMZI = Operator(
     ("KafkaMirrorMaker2", "KafkaMirrorMaker", "KafkaConnector", "KafkaConnect"),
-    f"{__name__}.strimzi:read",
+    f"{__name__}.strimzi_mirrors:read",
     rank=1,
     contexts=dict.fromkeys(("KafkaConnector", "KafkaConnect"), "Mirror|Replicator"),
     follows=_affects_replication,
     supporting=("KafkaUser", "Kafka"),
-    supported_by=f"{__name__}.kafka_users:references",
-    consults=f"{__name__}.kafka_users:limited_clusters",
-    sites=f"{__name__}.mirror_sites:mirror_sites",
+    supported_by=f"{__name__}.strimzi_clients:references",
+    consults=f"{__name__}.strimzi_clients:limited_clusters",
+    sites=f"{__name__}.strimzi_mirrors:mirror_sites",
 )
 _STRIMZI_CLUSTERS = Operator(
     ("Kafka", "KafkaNodePool", "KafkaTopic", "KafkaUser", "KafkaAccess"),
@@ -126,14 +126,14 @@ PACKAGING = Packaging(
                 "kafka",
                 "Kafka",
                 f"{__name__}.terraform:setups_of",
-                f"{__name__}.managed_clusters:computed",
+                f"{__name__}.managed_services:computed",
                 has_links=False,
             ),
         ),
         adapters=(
             Adapter(
                 ("aws_mskconnect_connector", "aiven_mirrormaker_replication_flow"),
-                f"{__name__}.managed_mirrors:read",
+                f"{__name__}.managed_services:read",
                 supporting=("aiven_service_integration(?:_endpoint)?",),
             ),
         ),

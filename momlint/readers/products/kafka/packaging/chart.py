@@ -1,8 +1,7 @@
 """Derives the workloads and Services of Bitnami's Kafka chart from a release's values.
 
 The chart has a StatefulSet for each *pool*: ``controller``, whose servers are brokers too by default, and ``broker``.
-
-Derives the listeners and users in the ``server.properties`` of Bitnami's Kafka chart.
+`PoolSettings` derives the listeners and users in a pool's ``server.properties``.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
 """Translates the connectors of MSK Connect and the replication flows of Aiven to Kafka Connect API calls.
 
-Gives each managed Kafka cluster in a Terraform module a symbolic address.
-
-The real address exists only after ``terraform apply``. The symbolic one lets mirrors and topics refer to the cluster.
+`computed` gives each managed Kafka cluster in a Terraform module a symbolic address. The real address exists only after
+``terraform apply``. The symbolic one lets mirrors and topics refer to the cluster.
 """
 
 from __future__ import annotations
@@ -51,15 +50,6 @@ _PORT: Final = 9092
 _SUFFIX: Final = "managed-kafka"
 
 
-class _Mirror(NamedTuple):
-    """The connectors of one resource. The first copies the topics, and is None if its settings are unknown."""
-
-    resource: Resource
-    configs: Sequence[Table | None]
-    #: The bootstrap servers of the worker.
-    worker: Scalar | None = None
-
-
 def read(module: ResourceSet) -> None:
     """Add a worker for each resource that may replicate topics."""
     connectors = map(_connector, module.of_type("aws_mskconnect_connector"))
@@ -78,6 +68,31 @@ def read(module: ResourceSet) -> None:
         help_ = "refer to the cluster's attribute, or suppress this note if the module does not create the cluster"
         assigned = (server for server in servers if _ASSIGNED_HOST.search(server.value))
         module.project.problems += (server.problem(phrase("assigned-cluster-host"), help_) for server in assigned)
+
+
+def computed(instance: ResourceInstance, attribute: str) -> Any:
+    """Return an address of a cluster that the module creates. A value from ``--var`` wins."""
+    if instance.block.type != "resource" or instance.type not in _SERVERS:
+        return None
+    is_part = instance.type == "aiven_kafka" and attribute in ("service_host", "service_port")
+    if not is_part and not re.fullmatch(_SERVERS[instance.type], attribute):
+        return None
+    run = instance.scope.run
+    if not isinstance(run.reference(f"{instance.address}.{attribute}"), Unknown):
+        return None
+    server = _server(run.folder, instance.type, instance.name)
+    if instance.type == "aiven_kafka" and (name := instance.resource.attributes.known("service_name")):
+        server = aiven_server(run.folder, instance.resource.attributes.known("project"), name)
+    return {"service_host": server.partition(":")[0], "service_port": _PORT}.get(attribute, server)
+
+
+class _Mirror(NamedTuple):
+    """The connectors of one resource. The first copies the topics, and is None if its settings are unknown."""
+
+    resource: Resource
+    configs: Sequence[Table | None]
+    #: The bootstrap servers of the worker.
+    worker: Scalar | None = None
 
 
 def _may_replicate(config: Table | None) -> bool:
@@ -183,22 +198,6 @@ def _scalar(attributes: Attributes, name: str) -> Scalar | None:
     entry = re.compile(rf'(?m)(?:^|[{{,])[ \t]*"?{re.escape(name)}"? *[=:] *("[^"\n]*"|[^\s,}}]+)')
     match = entry.search(at.source.text.text, at.start, at.end)
     return Scalar(",".join(texts), at.source, *(match.span(1) if match else (at.start, at.end)))
-
-
-def computed(instance: ResourceInstance, attribute: str) -> Any:
-    """Return an address of a cluster that the module creates. A value from ``--var`` wins."""
-    if instance.block.type != "resource" or instance.type not in _SERVERS:
-        return None
-    is_part = instance.type == "aiven_kafka" and attribute in ("service_host", "service_port")
-    if not is_part and not re.fullmatch(_SERVERS[instance.type], attribute):
-        return None
-    run = instance.scope.run
-    if not isinstance(run.reference(f"{instance.address}.{attribute}"), Unknown):
-        return None
-    server = _server(run.folder, instance.type, instance.name)
-    if instance.type == "aiven_kafka" and (name := instance.resource.attributes.known("service_name")):
-        server = aiven_server(run.folder, instance.resource.attributes.known("project"), name)
-    return {"service_host": server.partition(":")[0], "service_port": _PORT}.get(attribute, server)
 
 
 def aiven_server(folder: str, project: str, service: str) -> str:

@@ -1,11 +1,10 @@
 """Translates the ``bootstrapServers``, ``tls`` and ``authentication`` of a Strimzi client to Kafka's settings.
 
-Reports a Strimzi client that uses the certificates of another cluster than the one that it dials (MOM808).
+`references` finds the ``Kafka`` and ``KafkaUser`` resources that a client refers to.
 
-By default, the operator generates two certificate authorities for each cluster. One signs the certificates of the
-brokers, and the other those of the users. No other cluster trusts them.
-
-Finds the ``Kafka`` and ``KafkaUser`` resources that a Strimzi client refers to.
+`certificate_problems` reports a client that uses the certificates of another cluster than the one that it dials
+(MOM808). By default, the operator generates two certificate authorities for each cluster. One signs the certificates of
+the brokers, and the other those of the users. No other cluster trusts them.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
-"""Translates a Strimzi ``Kafka`` and its node pools to a declared cluster.
+"""Translates a Strimzi ``Kafka`` and its node pools to a declared cluster, with its pods and its disruption budget.
 
-Describes the pods and the budget of a Strimzi ``Kafka``.
-
-The facts are from the operator's ``KafkaPool.java``, ``Labels.java`` and ``PodDisruptionBudgetUtils.java``.
+The facts about pods and budgets are from the operator's ``KafkaPool.java``, ``Labels.java`` and
+``PodDisruptionBudgetUtils.java``.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Translates Strimzi's ``KafkaTopic`` resources to requests.
-
-Translates Strimzi's ``KafkaUser`` and ``KafkaAccess`` resources to requests.
-"""
+"""Translates Strimzi's ``KafkaTopic``, ``KafkaUser`` and ``KafkaAccess`` resources to requests."""
 
 from __future__ import annotations
 
@@ -35,16 +32,6 @@ def topic_requests(resources: Sequence[KubernetesObject]) -> Iterator[ApiRequest
         yield topic_request(topic, "PUT", is_certain=is_certain)
 
 
-def _topic_name(resource: KubernetesObject) -> Scalar:
-    return stated(table_at(resource.body, "spec"), "topicName") or resource.name
-
-
-def is_applied(topic: KubernetesObject) -> bool:
-    """Return whether the Topic Operator acts on a topic."""
-    is_left_alone = annotation(topic, "managed") == "false" or annotation(topic, "pause-reconciliation") == "true"
-    return bool(table_at(topic.body, "spec")) and not is_left_alone
-
-
 def user_request(user: KubernetesObject) -> ApiRequest:
     """Return the request of the User Operator. It has no password, which a ``KafkaUser`` only refers to."""
     name, spec = user.name, table_at(user.body, "spec")
@@ -64,6 +51,16 @@ def access_request(access: KubernetesObject) -> ApiRequest:
     secret = stated(spec, "secretName") or access.name
     body = build(secret, user=text_at(spec, "user", "name"), namespace=_namespace(access))
     return ApiRequest("PUT", (secret.with_value(SECRETS), secret), body, secret, is_certain=access.is_exact)
+
+
+def _topic_name(resource: KubernetesObject) -> Scalar:
+    return stated(table_at(resource.body, "spec"), "topicName") or resource.name
+
+
+def is_applied(topic: KubernetesObject) -> bool:
+    """Return whether the Topic Operator acts on a topic."""
+    is_left_alone = annotation(topic, "managed") == "false" or annotation(topic, "pause-reconciliation") == "true"
+    return bool(table_at(topic.body, "spec")) and not is_left_alone
 
 
 def home_of(resource: KubernetesObject) -> str:

@@ -1,6 +1,6 @@
-"""Lists what Strimzi refuses in the listeners of a ``Kafka``. The operator's `ListenersValidator` has these rules.
+"""Lists what Strimzi refuses in the listeners of a ``Kafka``, and derives the addresses of the external ones.
 
-Derives the addresses that Strimzi generates for the external listeners of a cluster.
+The operator's `ListenersValidator` has the rules.
 """
 
 from __future__ import annotations
@@ -73,6 +73,26 @@ def listener_refusals(spec: Table, brokers: int) -> Iterator[Refusal]:
         yield from _missing_hosts(listener, brokers)
 
 
+def generated_claims(kafka: KubernetesObject, members: Sequence[DeclaredMember]) -> Iterator[AddressClaim]:
+    """Yield the Services of single brokers, the hosts of Routes, and the hosts that a template gives the brokers."""
+    bootstrap = f"{kafka.name.value}-kafka-bootstrap"
+    claim = AddressClaim("", kafka.file, namespace=kafka.namespace if kafka.has_namespace else "")
+    brokers = [member for member in members if member.is_broker]
+    for listener in tables_at(table_at(kafka.body, "spec", "kafka"), "listeners"):
+        if text_at(listener, "type") == "internal":
+            continue
+        infix = _infix(listener)
+        services = [_service_of(broker, infix) for broker in brokers]
+        for service in services:
+            for host in (service, *sorted(dns_names(service, kafka.namespace))):
+                yield claim._replace(host=host, aliases=(f"{bootstrap}.{kafka.namespace}.svc",), is_internal=True)
+        hosts = [host for broker in brokers for host in _templated_hosts(listener, broker)]
+        if text_at(listener, "type") == "route":
+            routes = [f"{kafka.name.value}-kafka{infix}-bootstrap", *services]
+            hosts += (route_host(route, kafka.namespace) for route in routes)
+        yield from (claim._replace(host=host, backends=(bootstrap,)) for host in hosts)
+
+
 def _missing_tls(listener: Table) -> Iterator[Refusal]:
     if switch_at(listener, "tls") is not False:
         return
@@ -113,26 +133,6 @@ def _missing_hosts(listener: Table, brokers: int) -> Iterator[Refusal]:
         entries = table_at(configuration).get("brokers") or []
         if isinstance(entries, list) and sum(not lacks(entry, "host") for entry in entries) < max(brokers, 1):
             yield missing(at, "configuration.brokers[].host", "give each broker a host, or add a `hostTemplate`")
-
-
-def generated_claims(kafka: KubernetesObject, members: Sequence[DeclaredMember]) -> Iterator[AddressClaim]:
-    """Yield the Services of single brokers, the hosts of Routes, and the hosts that a template gives the brokers."""
-    bootstrap = f"{kafka.name.value}-kafka-bootstrap"
-    claim = AddressClaim("", kafka.file, namespace=kafka.namespace if kafka.has_namespace else "")
-    brokers = [member for member in members if member.is_broker]
-    for listener in tables_at(table_at(kafka.body, "spec", "kafka"), "listeners"):
-        if text_at(listener, "type") == "internal":
-            continue
-        infix = _infix(listener)
-        services = [_service_of(broker, infix) for broker in brokers]
-        for service in services:
-            for host in (service, *sorted(dns_names(service, kafka.namespace))):
-                yield claim._replace(host=host, aliases=(f"{bootstrap}.{kafka.namespace}.svc",), is_internal=True)
-        hosts = [host for broker in brokers for host in _templated_hosts(listener, broker)]
-        if text_at(listener, "type") == "route":
-            routes = [f"{kafka.name.value}-kafka{infix}-bootstrap", *services]
-            hosts += (route_host(route, kafka.namespace) for route in routes)
-        yield from (claim._replace(host=host, backends=(bootstrap,)) for host in hosts)
 
 
 def _infix(listener: Table) -> str:

@@ -2,8 +2,7 @@
 
 If the cluster is not in this project, the requests go into a `Setup`, which is later matched with a cluster in another
 project. A *stray* is a resource whose cluster label is missing or misspelt, so that no operator applies it.
-
-Compares the cluster labels of Strimzi's topics and users with the clusters of the whole repository.
+`stray_requests` compares the labels with the clusters of the whole repository.
 """
 
 from __future__ import annotations

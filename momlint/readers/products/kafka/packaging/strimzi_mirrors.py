@@ -1,8 +1,7 @@
 """Translates Strimzi's replication resources to Kafka Connect API calls and MirrorMaker 1 settings.
 
-Checks the Kafka Connect cluster that Strimzi starts for each ``KafkaMirrorMaker2``.
-
-Recognises mirrors that have the same name because each runs at another site.
+`Workers` checks the Kafka Connect cluster that Strimzi starts for each ``KafkaMirrorMaker2``. `mirror_sites` recognises
+mirrors that have the same name because each runs at another site.
 """
 
 from __future__ import annotations

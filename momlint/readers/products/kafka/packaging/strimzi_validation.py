@@ -1,6 +1,6 @@
 """Reports what Strimzi's operators refuse or ignore in a cluster, a node pool, a topic or a user.
 
-Compares a Strimzi cluster with the clusters and node pools in the rest of the repository.
+Some faults depend on the clusters and node pools in the rest of the repository, such as those of `pool_clashes`.
 """
 
 from __future__ import annotations

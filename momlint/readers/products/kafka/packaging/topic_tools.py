@@ -1,7 +1,4 @@
-"""Translates the commands of ``kafka-topics``, ``kafka-configs`` and ``kafka-acls`` that change a topic or an ACL.
-
-Converts the options of a ``kafka-acls`` command to ACLs.
-"""
+"""Translates the commands of ``kafka-topics``, ``kafka-configs`` and ``kafka-acls`` that change a topic or an ACL."""
 
 from __future__ import annotations
 
@@ -58,6 +55,66 @@ _COMPOUNDS: Final = {
     name.lower(): name for name in ("DescribeConfigs", "AlterConfigs", "ClusterAction", "IdempotentWrite")
 }
 _Options: TypeAlias = Mapping[str, Sequence[Scalar]]
+
+
+def translate_topics(words: Sequence[Scalar], read: _Read) -> Setup | None:
+    """Return the request of a ``kafka-topics`` command, or None if it changes no topic."""
+    command = _Command(words)
+    methods = {"create": "POST", "alter": "PATCH", "delete": "DELETE"}
+    method = next((method for option, method in methods.items() if option in command.options), None)
+    name = command.get("topic") or (command.unread and command.unread.with_value("${topic}"))
+    if method is None or name is None:
+        return None
+    configs = _configs(command.options.get("config", ()), command)
+    factor, assignment = command.get("replication-factor"), command.get("replica-assignment")
+    if command.unread and not (factor or assignment):
+        factor = command.unread.with_value("${replication_factor}")
+    partitions = command.get("partitions")
+    if method == "POST" and partitions and partitions.value == "0":
+        return None  # The tool refuses it.
+    topic = DeclaredTopic(name, partitions, factor, assignment, configs)
+    if "disable-rack-aware" in command.options:
+        # With `--bootstrap-server`, the controller places the replicas and never learns of this option.
+        topic = topic._replace(ignores_racks=command.get("zookeeper"))
+    if method == "PATCH" and not configs:
+        return None  # Further partitions have as many replicas as the others.
+    return command.setup(read, topic_request(topic, method))
+
+
+def translate_configs(words: Sequence[Scalar], read: _Read) -> Setup | None:
+    """Return the request of a ``kafka-configs`` command, or None unless it changes a topic or the brokers."""
+    command = _Command(words)
+    if "alter" not in command.options:
+        return None
+    entries = [entry for word in command.options.get("add-config", ()) for entry in _parts(word, _ENTRY)]
+    if path := command.get("add-config-file"):
+        content = read(path) or path.with_value("${configs}")
+        entries += _parts(content, re.compile(r"(?m)^[ \t]*+[^#!\s].*"))
+    configs = _configs(entries, command)
+    types = [value.value for value in command.options.get("entity-type", ())]
+    entity = command.get("entity-name")
+    if name := command.get("topic") or (entity if types == ["topics"] else None):
+        return command.setup(read, topic_request(DeclaredTopic(name, configs=configs), "PATCH"))
+    is_modelled = _MIN_IN_SYNC in configs or RETENTION_MS in configs
+    if is_modelled and (types == ["brokers"] or {"broker", "broker-defaults"} & command.options.keys()):
+        path_ = command.at.with_value("brokers"), command.get("broker") or entity or command.at.with_value("")
+        body: Table = build(command.at, configs=table_of(**configs))
+        return command.setup(read, ApiRequest("PATCH", path_, body, command.at))
+    return None
+
+
+def translate_acls(words: Sequence[Scalar], read: _Read) -> Setup | None:
+    """Return the requests of a ``kafka-acls`` command, or None if it changes no ACL."""
+    command = _Command(words, ACL_VALUED, ACL_SWITCHES)
+    for entry in command.options.get("authorizer-properties", ()):
+        key, _, value = entry.value.partition("=")
+        if key == "zookeeper.connect":
+            command.options["zookeeper"] = [entry.with_value(value)]
+    requests = [*acl_requests(command.at, command.options, command.unread)]
+    setup = command.setup(read, *requests) if requests else None
+    if setup is not None:
+        setup.client_settings.clear()  # `check` ignores these commands.
+    return setup
 
 
 class _Command:
@@ -138,66 +195,6 @@ def _full_name(option: str, names: Sequence[str]) -> str:
     if option.startswith("bootstrap") and "bootstrap-server" in matching:
         return "bootstrap-server"  # `--bootstrap-controller` is recent, and `kafka-topics` lacks it.
     return matching[0] if len(matching) == 1 else option
-
-
-def translate_topics(words: Sequence[Scalar], read: _Read) -> Setup | None:
-    """Return the request of a ``kafka-topics`` command, or None if it changes no topic."""
-    command = _Command(words)
-    methods = {"create": "POST", "alter": "PATCH", "delete": "DELETE"}
-    method = next((method for option, method in methods.items() if option in command.options), None)
-    name = command.get("topic") or (command.unread and command.unread.with_value("${topic}"))
-    if method is None or name is None:
-        return None
-    configs = _configs(command.options.get("config", ()), command)
-    factor, assignment = command.get("replication-factor"), command.get("replica-assignment")
-    if command.unread and not (factor or assignment):
-        factor = command.unread.with_value("${replication_factor}")
-    partitions = command.get("partitions")
-    if method == "POST" and partitions and partitions.value == "0":
-        return None  # The tool refuses it.
-    topic = DeclaredTopic(name, partitions, factor, assignment, configs)
-    if "disable-rack-aware" in command.options:
-        # With `--bootstrap-server`, the controller places the replicas and never learns of this option.
-        topic = topic._replace(ignores_racks=command.get("zookeeper"))
-    if method == "PATCH" and not configs:
-        return None  # Further partitions have as many replicas as the others.
-    return command.setup(read, topic_request(topic, method))
-
-
-def translate_configs(words: Sequence[Scalar], read: _Read) -> Setup | None:
-    """Return the request of a ``kafka-configs`` command, or None unless it changes a topic or the brokers."""
-    command = _Command(words)
-    if "alter" not in command.options:
-        return None
-    entries = [entry for word in command.options.get("add-config", ()) for entry in _parts(word, _ENTRY)]
-    if path := command.get("add-config-file"):
-        content = read(path) or path.with_value("${configs}")
-        entries += _parts(content, re.compile(r"(?m)^[ \t]*+[^#!\s].*"))
-    configs = _configs(entries, command)
-    types = [value.value for value in command.options.get("entity-type", ())]
-    entity = command.get("entity-name")
-    if name := command.get("topic") or (entity if types == ["topics"] else None):
-        return command.setup(read, topic_request(DeclaredTopic(name, configs=configs), "PATCH"))
-    is_modelled = _MIN_IN_SYNC in configs or RETENTION_MS in configs
-    if is_modelled and (types == ["brokers"] or {"broker", "broker-defaults"} & command.options.keys()):
-        path_ = command.at.with_value("brokers"), command.get("broker") or entity or command.at.with_value("")
-        body: Table = build(command.at, configs=table_of(**configs))
-        return command.setup(read, ApiRequest("PATCH", path_, body, command.at))
-    return None
-
-
-def translate_acls(words: Sequence[Scalar], read: _Read) -> Setup | None:
-    """Return the requests of a ``kafka-acls`` command, or None if it changes no ACL."""
-    command = _Command(words, ACL_VALUED, ACL_SWITCHES)
-    for entry in command.options.get("authorizer-properties", ()):
-        key, _, value = entry.value.partition("=")
-        if key == "zookeeper.connect":
-            command.options["zookeeper"] = [entry.with_value(value)]
-    requests = [*acl_requests(command.at, command.options, command.unread)]
-    setup = command.setup(read, *requests) if requests else None
-    if setup is not None:
-        setup.client_settings.clear()  # `check` ignores these commands.
-    return setup
 
 
 def _parts(text: Scalar, pattern: re.Pattern[str]) -> list[Scalar]:
