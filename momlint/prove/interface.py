@@ -23,10 +23,6 @@ if TYPE_CHECKING:
 Tables: TypeAlias = Mapping[str, Any]
 
 
-#: The share of the time limit for a search that only widens a claim. The verdict names one that exceeds it.
-WIDER_SEARCH_SHARE = 1 / 6
-
-
 class FleetServices(NamedTuple):
     """Optional services that `momlint.run.workers` provides to an analyser.
 

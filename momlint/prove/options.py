@@ -11,6 +11,8 @@ if TYPE_CHECKING:
 
 EngineChoice: TypeAlias = Literal["auto", "graph", "smt", "nusmv"]
 
+#: The share of the time limit for a search that only widens a claim. The verdict names one that exceeds it.
+WIDER_SEARCH_SHARE = 1 / 6
 #: A search is long if the topology has more brokers, links and topics than this.
 MAX_SIZE: Final = 200
 #: It is also long if that size, times the number of failure scenarios, exceeds this.

@@ -9,8 +9,8 @@ reported_by:
   - readers/products/activemq/virtual_destinations.py
   - readers/products/nats/accounts.py
   - readers/products/rabbitmq/exchanges/retries.py
-  - rules/bridged/durability/standbys.py
   - rules/bridged/loops/findings.py
+  - rules/bridged/loops/stage.py
 traits:
   symptoms: [excess]
   has_bridged_fix: true

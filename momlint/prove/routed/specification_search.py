@@ -17,7 +17,7 @@ from momlint.model.formulas.syntax import TRUE
 from momlint.model.formulas.systems import SpecTrue
 from momlint.model.routed.tables import Moves, moves, only_entries
 from momlint.model.topology.uplinks import has_client_edges
-from momlint.prove.interface import WIDER_SEARCH_SHARE
+from momlint.prove.options import WIDER_SEARCH_SHARE
 from momlint.prove.routed.confirm import QUESTION_SECONDS
 from momlint.prove.routed.next_hops.routing import walk, with_routes
 from momlint.prove.temporal import formula_when_tolerated

@@ -44,7 +44,7 @@ from momlint.prove.bridged.specifications.checking import (
 )
 from momlint.prove.bridged.specifications.paths import CopyStates, PathModel, SpecMessage
 from momlint.prove.conclusions import Checked, Ledger, Unanswered
-from momlint.prove.interface import WIDER_SEARCH_SHARE
+from momlint.prove.options import WIDER_SEARCH_SHARE
 from momlint.prove.temporal import formula_when_tolerated, how_to_limit
 from momlint.rules.bridged.context import BridgedContext, NoAnswer
 from momlint.rules.bridged.wording import named

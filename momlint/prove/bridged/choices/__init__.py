@@ -1,0 +1,4 @@
+"""Handles run-time choices.
+
+Those are which link gets a copy (`certainty`), and which broker an address leads to (`addresses`).
+"""

@@ -1,0 +1,1 @@
+"""Searches a whole topology for loops and duplicates. Start with `search`."""

@@ -1,0 +1,1 @@
+"""Reports the messages that do not arrive, arrive too late or reach a forbidden broker. Start with `stage`."""

@@ -1,7 +1,7 @@
-"""Reports the messages that a failover to a standby broker loses or repeats.
+"""Reports the messages that a failover to a standby broker loses.
 
 MOM820 reports a failover target without the earlier messages, and a backlog that is stranded at a standby. The standbys
-that need the same edit share a finding. MOM804 notes a link that receives old messages again.
+that need the same edit share a finding.
 """
 
 from __future__ import annotations
@@ -19,13 +19,11 @@ from momlint.model.bridged.filters import Tokens
 from momlint.model.bridged.form import Arc, BridgedNetwork
 from momlint.model.bridged.topic_sets import TopicSets, whole
 from momlint.model.facts.selectors import LinkSelector
-from momlint.prove.bridged.durability.failover_backlogs import ReplaySearch, StrandedBacklog
+from momlint.prove.bridged.durability.failover_backlogs import StrandedBacklog
 from momlint.prove.bridged.durability.standbys import EmptyStandby, lacks_backlogs
 from momlint.prove.bridged.graph.arrivals import members_of
 from momlint.rules.bridged.deliveries.undelivered import UnreadName, mirrored_names_advice, unread_name
 from momlint.rules.bridged.wording import within_limit
-
-_ADVICE = "let the subscribers discard repeats, and give their entry of `topics` the key `duplicates: allow`"
 
 
 def standby_findings(net: BridgedNetwork, copying: BridgedNetwork, standbys: Sequence[EmptyStandby]) -> Iterator[Draft]:
@@ -69,21 +67,6 @@ def stranded_backlog_finding(net: BridgedNetwork, backlog: StrandedBacklog) -> D
         label="the queued messages may go here" if at_head else "the link may move here",
         data={"topic": topic.name, "link": link.id, "standby": target},
     )
-
-
-def replay_notes(net: BridgedNetwork, search: ReplaySearch) -> Iterator[Draft]:
-    """Yield the note MOM804 for each replay that the search finds. Raises `TooLarge`."""
-    for number, hubs, failover in search.replays():
-        arc = net.arcs[number]
-        yield Draft(
-            "MOM804",
-            arc.place.below("alternatives").at_setting(failover.location),
-            phrase("backlog-replayed", broker=net.names[arc.head], hubs=listed(sorted(net.names[hub] for hub in hubs))),
-            _ADVICE,
-            label="leaves a backlog at each address",
-            data={"link": net.topology.links[arc.link].id},
-            noted=True,
-        )
 
 
 class _Fault(NamedTuple):

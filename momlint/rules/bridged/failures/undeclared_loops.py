@@ -28,7 +28,7 @@ from momlint.prove.bridged.graph.known_faults import Faults
 from momlint.prove.bridged.loops.causes import suspect_links, with_any_topic
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.prove.conclusions import Ledger
-from momlint.prove.interface import WIDER_SEARCH_SHARE
+from momlint.prove.options import WIDER_SEARCH_SHARE
 from momlint.rules.bridged.context import BridgedContext, NoAnswer
 from momlint.rules.bridged.failures.stage import FailureResults
 from momlint.rules.conclusions import Conclusion, Conclusions

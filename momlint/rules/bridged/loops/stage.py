@@ -19,10 +19,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Set
 from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
 
-from momlint.base.phrasing import phrase
+from momlint.base.phrasing import listed, phrase
 from momlint.findings import Draft, Span
 from momlint.findings.verdict import Limit
+from momlint.model.bridged.form import BridgedNetwork
 from momlint.prove.bridged.graph.known_faults import Faults
 from momlint.prove.conclusions import Assumed
 from momlint.rules.bridged.context import BridgedContext, hints
@@ -30,6 +32,11 @@ from momlint.rules.bridged.loops import findings
 from momlint.rules.bridged.loops.advice import Adviser
 from momlint.rules.bridged.loops.leaf_nodes import check_leaf_nodes
 from momlint.rules.conclusions import Conclusion, Conclusions
+
+if TYPE_CHECKING:
+    from momlint.prove.bridged.durability.failover import ReplaySearch
+
+_REPLAY_ADVICE = "let the subscribers discard repeats, and give their entry of `topics` the key `duplicates: allow`"
 
 
 @dataclass(frozen=True)
@@ -79,10 +86,9 @@ def _replayed_backlogs(context: BridgedContext) -> Iterator[Conclusion]:
     if context.request.is_trial or not any(link.alternatives for link in context.topology.links):
         return
     from momlint.prove.bridged.durability.failover_backlogs import ReplaySearch
-    from momlint.rules.bridged.durability.standbys import replay_notes
 
     search = ReplaySearch(context.outcomes.net, context.loaded.link_durability())
-    notes = hints(lambda: replay_notes(context.outcomes.net, search), context.seconds)
+    notes = hints(lambda: _replay_notes(context.outcomes.net, search), context.seconds)
     if notes or not search.is_finished:
         yield Limit("replayed-backlogs")
     # A note names one example, so it belongs to the whole written entry and not to one of its matches.
@@ -91,6 +97,21 @@ def _replayed_backlogs(context: BridgedContext) -> Iterator[Conclusion]:
         file, span, _ = context.loaded.locate(note.place)
         by_location.setdefault((file, span), replace(note, place=context.topology.place.at_setting((file, span))))
     yield from by_location.values()
+
+
+def _replay_notes(net: BridgedNetwork, search: ReplaySearch) -> Iterator[Draft]:
+    """Yield the note MOM804 for each replay that the search finds. Raises `TooLarge`."""
+    for number, hubs, failover in search.replays():
+        arc = net.arcs[number]
+        yield Draft(
+            "MOM804",
+            arc.place.below("alternatives").at_setting(failover.location),
+            phrase("backlog-replayed", broker=net.names[arc.head], hubs=listed(sorted(net.names[hub] for hub in hubs))),
+            _REPLAY_ADVICE,
+            label="leaves a backlog at each address",
+            data={"link": net.topology.links[arc.link].id},
+            noted=True,
+        )
 
 
 def _guarded_cycles(context: BridgedContext, adviser: Adviser, reported: Set[str]) -> Iterator[Conclusion]:
