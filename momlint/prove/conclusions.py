@@ -1,27 +1,12 @@
-"""Defines what a rule about messages returns: its findings, and what it has proved, assumed or left out.
+"""Defines what a search has proved, assumed or left out, and adds up the state of each requirement.
 
-Each of these is a *conclusion*. A search yields them as it goes, so a time limit loses none that it has reached. The
-check of ``durable`` might yield:
-
-    Checked(durable_routes=2)             it has followed two routes
-    Assumed({"standby-backlog"})          the proof needs this condition
-    Violated("MOM820", ["orders"])        this entry of ``topics`` fails
-    Draft("MOM820", ...)                  the finding that says why
-    Limit("outage-during-failure")        the verdict lists this as not covered
-
-`bridged.proof` and `routed.proof_records` add up the conclusions of all stages.
-
-Ends the check of a topology with an input error before any long search, because its author must edit it anyway.
-
-Adds up the state of each requirement (an entry of ``topics``) from all checks of one topology.
-
-A check reports *states*, each for the keys of some entries. For example:
+A requirement is an entry of ``topics``. A check reports *states*, each for the keys of some entries. For example:
 
     Violated("MOM803", ["orders"])                  `orders` fails
     Undecided("it takes too long", ALL_ENTRIES)     every other entry is undecided
 
-A requirement is violated if a check refutes it, undecided if a check did not finish, and unchecked if a check does not
-apply to it. Otherwise it holds.
+A `Ledger` adds them up. A requirement is violated if a check refutes it, undecided if a check did not finish, and
+unchecked if a check does not apply to it. Otherwise it holds. `momlint.rules.conclusions` adds the findings.
 """
 
 from __future__ import annotations

@@ -1,14 +1,14 @@
-"""Checks CTL formulas on a transition system by fixpoint iteration, and builds counterexamples.
+"""Checks CTL and LTL formulas on a transition system, and builds counterexamples.
 
-Checks LTL formulas, including past-time operators, by searching for an infinite run that violates them.
+`refute_ctl` uses fixpoint iteration. `refute_ltl` searches for an infinite run that violates a formula, which may have
+past-time operators. `formula_when_tolerated` states what a specification means in a failure that ``tolerate`` covers
+and that no colour declares.
 
-The method is the tableau of Lichtenstein and Pnueli, in the symbolic form of Clarke, Grumberg and Hamaguchi. Each
-subformula that depends on the next state (X, U) or the previous state (Y, S) gets one bit. A product state is a model
-state plus a guess of these bits. Transitions must agree with the guesses, and fairness requires every U to be
+The method for LTL is the tableau of Lichtenstein and Pnueli, in the symbolic form of Clarke, Grumberg and Hamaguchi.
+Each subformula that depends on the next state (X, U) or the previous state (Y, S) gets one bit. A product state is a
+model state plus a guess of these bits. Transitions must agree with the guesses, and fairness requires every U to be
 fulfilled. The formula is false if a fair path starts in an initial state that satisfies its negation. Emptiness is
 checked with the Emerson-Lei fixpoint on arrays.
-
-States what a specification means in a failure that ``tolerate`` covers and that no colour declares.
 """
 
 from __future__ import annotations
@@ -53,6 +53,14 @@ def refute_ctl(model: System, formula: Formula) -> SystemRun | None:
     """Return a path that shows the formula to be false in the initial state, or None if it holds there."""
     checker = _Checker(model)
     return None if checker.holds(formula)[0] else checker.against(formula, 0)
+
+
+def refute_ltl(model: System, formula: Formula, deadline: float | None = None) -> SystemRun | None:
+    """Return an infinite path from the initial state that violates the formula, or None if there is none.
+
+    Raises `TooManyStates`, and `GaveUp` after `deadline`, a `cpu_seconds` value.
+    """
+    return _Product(model, _core(Not(formula)), deadline).fair_lasso()
 
 
 class _Checker:
@@ -204,14 +212,6 @@ class TooManyStates(Exception):
     def __init__(self, operators: int) -> None:
         super().__init__(operators)
         self.operators = operators
-
-
-def refute_ltl(model: System, formula: Formula, deadline: float | None = None) -> SystemRun | None:
-    """Return an infinite path from the initial state that violates the formula, or None if there is none.
-
-    Raises `TooManyStates`, and `GaveUp` after `deadline`, a `cpu_seconds` value.
-    """
-    return _Product(model, _core(Not(formula)), deadline).fair_lasso()
 
 
 def _core(formula: Formula) -> Formula:

@@ -1,3 +1,17 @@
+"""Defines what a rule about messages returns: its findings, and what it has proved, assumed or left out.
+
+Each of these is a *conclusion*. A rule yields them as it goes, so a time limit loses none that it has reached. The
+check of ``durable`` might yield:
+
+    Checked(durable_routes=2)             it has followed two routes
+    Assumed({"standby-backlog"})          the proof needs this condition
+    Violated("MOM820", ["orders"])        this entry of ``topics`` fails
+    Draft("MOM820", ...)                  the finding that says why
+    Limit("outage-during-failure")        the verdict lists this as not covered
+
+`momlint.rules.bridged.proof` and `momlint.rules.routed.proof` add up the conclusions of all stages.
+"""
+
 from __future__ import annotations
 
 from collections.abc import Generator, Iterable, Iterator

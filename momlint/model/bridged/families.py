@@ -1,17 +1,14 @@
-"""Removes from the core of a topic family the meshes that cannot cause a loop or a duplicate.
-
-A *mesh* is the channels of one connection, such as the routes and leaf links of a NATS leaf cluster. Split horizon lets
-a message cross only one of them at a time. Its *outer* ports also have other channels, and the rest are *inner*.
-
-A mesh is *pendant* if it gives each inner port one copy, and no message that leaves it comes back. It then behaves like
-a tree edge, although its channels form cycles. See `ports` for ports and channels.
-
-Splits a topology into independent topic families, and each family into a cyclic core and the trees around it.
+"""Splits a topology into independent topic families, and each family into a cyclic core and the trees around it.
 
 A *port* is a broker together with a topic prefix. The ports of a broker have disjoint topics, so a message leaves a
 broker from the port at which it arrived. A *channel* holds the filters of one arc that lead from one port to another. A
 *family* is a connected component of ports and channels. All copies of a message stay in one family.
 For example, ``sales/#`` and ``prices/#`` form two families, unless a filter such as ``#`` matches both.
+
+A *mesh* is the channels of one connection, such as the routes and leaf links of a NATS leaf cluster. Split horizon lets
+a message cross only one of them at a time. Its *outer* ports also have other channels, and the rest are *inner*. A mesh
+is *pendant* if it gives each inner port one copy, and no message that leaves it comes back. It then behaves like a tree
+edge, although its channels form cycles, so `without_pendant_meshes` removes it from the core.
 """
 
 from __future__ import annotations
@@ -42,6 +39,41 @@ class Channel(NamedTuple):
     head: int
     entries: Sequence[int]
     rivals: Sequence[int]
+
+
+class TopicFamily(NamedTuple):
+    """The channels of a topic family. A family without a `core` has no loops and no duplicates.
+
+    The other channels form trees that never send a message back. They lead towards the core (`inward`, nearest first)
+    or away from it (`outward`). A path has at most `longest_path` distinct ports.
+    """
+
+    core: list[Channel]
+    inward: list[Channel]
+    outward: list[Channel]
+    longest_path: int
+
+    @property
+    def channels(self) -> list[Channel]:
+        """Return all channels."""
+        return [*self.core, *self.inward, *self.outward]
+
+
+def families_of(net: BridgedNetwork, channels: Sequence[Channel]) -> Iterator[TopicFamily]:
+    """Yield the families that the channels form."""
+    neighbours: _Neighbours = defaultdict(dict)
+    for channel in channels:
+        between = neighbours[channel.head][channel.tail] = neighbours[channel.tail].setdefault(channel.head, [])
+        between.append(channel)
+    seen: set[int] = set()
+    for first in neighbours:
+        if first not in seen:
+            seen.add(first)
+            ports = [first]
+            for port in ports:
+                ports += [other for other in neighbours[port] if other not in seen]
+                seen.update(neighbours[port])
+            yield _prune_trees(net, ports, neighbours)
 
 
 class PrunedCore(NamedTuple):
@@ -117,24 +149,6 @@ def _is_crossed_once(
     if len(limits) != 1 or limits.pop()[1] != 1:
         return False
     return all(_has_one_exit(own, outer, are_exclusive) for own in exits.values())
-
-
-class TopicFamily(NamedTuple):
-    """The channels of a topic family. A family without a `core` has no loops and no duplicates.
-
-    The other channels form trees that never send a message back. They lead towards the core (`inward`, nearest first)
-    or away from it (`outward`). A path has at most `longest_path` distinct ports.
-    """
-
-    core: list[Channel]
-    inward: list[Channel]
-    outward: list[Channel]
-    longest_path: int
-
-    @property
-    def channels(self) -> list[Channel]:
-        """Return all channels."""
-        return [*self.core, *self.inward, *self.outward]
 
 
 #: For each port and each of its neighbours, the channels between them in both directions.
@@ -215,23 +229,6 @@ def _ports(net: BridgedNetwork) -> list[dict[Tokens, int]]:
                 root, count = prefix, count + 1
             prefixes[prefix] = count
     return ports
-
-
-def families_of(net: BridgedNetwork, channels: Sequence[Channel]) -> Iterator[TopicFamily]:
-    """Yield the families that the channels form."""
-    neighbours: _Neighbours = defaultdict(dict)
-    for channel in channels:
-        between = neighbours[channel.head][channel.tail] = neighbours[channel.tail].setdefault(channel.head, [])
-        between.append(channel)
-    seen: set[int] = set()
-    for first in neighbours:
-        if first not in seen:
-            seen.add(first)
-            ports = [first]
-            for port in ports:
-                ports += [other for other in neighbours[port] if other not in seen]
-                seen.update(neighbours[port])
-            yield _prune_trees(net, ports, neighbours)
 
 
 def _prune_trees(net: BridgedNetwork, ports: Sequence[int], neighbours: _Neighbours) -> TopicFamily:

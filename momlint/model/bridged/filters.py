@@ -1,16 +1,10 @@
-"""Splits topics into tokens, and compiles the filters of each syntax into automata.
+"""Splits topics into tokens, and compiles the filters of each syntax into automata over those tokens.
 
-For example, the MQTT filter ``a/+/#`` becomes the items ``is "a"``, ``any`` and ``rest`` (see `automata`). If tokens
-are characters, the separators become items too.
+A token is normally one level of a topic, such as ``b`` in ``a/b/c``. A `Language` compiles the MQTT filter ``a/+/#``
+into a `Pattern` with the items ``is "a"``, ``any`` and ``rest``.
 
-Represents a topic filter as an automaton over tokens.
-
-A topic is a sequence of tokens. Tokens are topic levels, or characters if a prefix ends inside a level.
-
-Decides how the topics of a bridged topology are split into tokens.
-
-A token is normally one level of a topic, such as ``b`` in ``a/b/c``. If a link can change part of a level, each
-character is a token instead. The `language.Language` is then called *glued*.
+If a prefix ends inside a level, a link can change part of that level. Each character is then a token, the separators
+become items too, and the language is called *glued*.
 """
 
 from __future__ import annotations

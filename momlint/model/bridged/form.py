@@ -1,6 +1,11 @@
-"""Computes the time that a message spends on links and in brokers. Sums are exact, so 0.1 + 0.2 equals 0.3.
+"""Converts a bridged topology into the links, loop prevention, publications and subscriptions that engines read.
 
-Converts a bridged topology into the links, loop prevention, publications and subscriptions that engines read.
+    brokers: [a, b]
+    links: [{between: [a, b]}]
+
+    >>> net = net_of(context.topology)
+    >>> [(net.names[arc.tail], net.names[arc.head]) for arc in net.arcs]  # An arc is one direction of a link.
+    [('a', 'b'), ('b', 'a')]
 
 The input is a `Topology` whose ``routing.protocol`` is ``relay``. These defaults apply:
 
@@ -8,10 +13,8 @@ The input is a `Topology` whose ``routing.protocol`` is ``relay``. These default
 - A broker's `guard` overrides the topology's, key by key.
 - A broker that lacks the attribute named by `visited` is identified by its id.
 
-Finds the groups, sites and zones whose failure cannot change the network, because every cluster keeps a member.
-
-An example is one zone of a cluster that spans three, if only one zone may fail. Such a group matters only for the
-stores, so the search for lost messages omits it.
+`arc_time` and `path_time` compute the time that a message spends on links and in brokers. Their sums are exact, so
+0.1 + 0.2 equals 0.3.
 """
 
 from __future__ import annotations
@@ -60,71 +63,47 @@ UNTRACKED_LINK = -2
 UNLIMITED_COUNTER: Final = -1
 
 
-@lru_cache(maxsize=4096)
-def exact_time(milliseconds: float) -> Time:
-    """Return the number that the user wrote."""
-    value = decimal_of(milliseconds)
-    return value.numerator if value.denominator == 1 else value
-
-
-def written_time(time: Time) -> str:
-    """Format a time with all its digits and without its unit."""
-    return written(Fraction(time))
-
-
-def time_limit(net: BridgedNetwork, topic: Topic) -> Time | None:
-    """Return the latency budget of a topic in the scenario of `net`, or None if none applies."""
-    budget = topic.latency_budget(has_failure=net.has_failure)
-    return None if budget is None else exact_time(budget)
-
-
-def processing_time(net: BridgedNetwork, node: int) -> Time:
-    """Return the ``processing_ms`` of a node's broker. A virtual host or account defaults to that of its host."""
-    brokers = net.topology.brokers
-    broker = brokers[net.owners[node]]
-    if not broker.processing_ms and broker.host is not None and broker.host in net.numbers:
-        broker = brokers[net.numbers[broker.host]]
-    return exact_time(broker.processing_ms)
-
-
-def arc_time(net: BridgedNetwork, arc: Arc) -> Time:
-    """Return the latency of an arc, plus the processing time of the broker that it enters."""
-    latency = exact_time(arc.latency_ms)
-    return latency if _is_inside_broker(net, arc) else latency + processing_time(net, arc.head)
-
-
-def path_time(net: BridgedNetwork, source: int, arcs: Iterable[Arc]) -> Time:
-    """Return the time of a path, including the brokers at both ends."""
-    return processing_time(net, source) + sum(arc_time(net, arc) for arc in arcs)
-
-
-def has_times(net: BridgedNetwork) -> bool:
-    """Return whether any link or broker takes time."""
-    return any(arc.latency_ms for arc in net.arcs) or any(broker.processing_ms for broker in net.topology.brokers)
-
-
-def states_latency(net: BridgedNetwork, arc: Arc) -> bool:
-    """Return whether the file gives an arc a latency, which may be 0."""
-    return bool(arc.latency_ms) or net.topology.links[arc.link].has_latency
-
-
-def lacks_latency(net: BridgedNetwork, arc: Arc) -> bool:
-    """Return whether an arc between two brokers counts a link as 0 ms only because the file gives it no latency."""
-    if arc.is_client:
-        return False
-    if net.topology.links[arc.link].wiring.latency_gap is not None:
-        return True
-    return not (states_latency(net, arc) or _is_inside_broker(net, arc))
-
-
-def has_unknown_latency(net: BridgedNetwork, arc: Arc) -> bool:
-    """Return whether an arc may cross a link that the brokers discover, and that has no latency."""
-    wiring = net.topology.links[arc.link].wiring
-    return wiring.latency_gap == "discovered" or (wiring.is_discovered and not net.topology.links[arc.link].has_latency)
-
-
-def _is_inside_broker(net: BridgedNetwork, arc: Arc) -> bool:
-    return net.owners[arc.tail] == net.owners[arc.head]
+def net_of(topology: Topology, *, glued: bool = False, dollars: bool = False) -> BridgedNetwork:
+    """Build the network of a topology. `glued` and `dollars` force the `Language` options of the same names."""
+    language = Language(
+        topology.syntax, glued=glued or is_glued(topology), dollars=dollars or has_dollar_topics(topology)
+    )
+    guards = tuple(_guarded(topology, broker) for broker in topology.brokers)
+    arcs: list[Arc] = []
+    counters, variants = _counters(topology), {}
+    numbers = {broker.id: number for number, broker in enumerate(topology.brokers)}
+    for index, link in enumerate(topology.links):
+        varying = _varying(topology, language, link, counters, numbers)
+        arcs += _arcs(topology, index, link, varying.get(link.head) or varying.get(link.tail) or varying[None], numbers)
+        if len(varying) > 1:
+            variants[index] = varying
+    outs: list[list[int]] = [[] for _ in topology.brokers]
+    for number, arc in enumerate(arcs):
+        outs[arc.tail].append(number)
+    published, wanted = needs_of(topology, language)
+    further = tuple(entry_subscribers(topology, language))
+    filters = [(arc.tail, arc.head, arc.entries) for arc in arcs]
+    is_declared = (
+        topology.publications is not None or topology.subscriptions is not None or bool(declared_topics(topology))
+    )
+    return BridgedNetwork(
+        topology=topology,
+        language=language,
+        arcs=tuple(arcs),
+        outs=tuple(map(tuple, outs)),
+        guards=guards,
+        identity=tuple(_identity(broker, _visited(topology, broker)) for broker in topology.brokers),
+        published=published,
+        wanted=wanted,
+        declared=is_declared,
+        most_hops=max((limit for link in topology.links for limit in _hop_limits(topology, link)), default=0),
+        counters=len(counters),
+        has_choices=topology.has_choices,
+        has_deduplication=any(arc.deduplicated for arc in arcs),
+        variants=variants,
+        entry_subscribers=further,
+        joined_prefixes=joined_prefixes(topology, filters, wanted + further),
+    )
 
 
 class Arc(NamedTuple):
@@ -520,47 +499,71 @@ class BridgedNetwork:
         return any(identity is not None for identity in self.identity)
 
 
-def net_of(topology: Topology, *, glued: bool = False, dollars: bool = False) -> BridgedNetwork:
-    """Build the network of a topology. `glued` and `dollars` force the `Language` options of the same names."""
-    language = Language(
-        topology.syntax, glued=glued or is_glued(topology), dollars=dollars or has_dollar_topics(topology)
-    )
-    guards = tuple(_guarded(topology, broker) for broker in topology.brokers)
-    arcs: list[Arc] = []
-    counters, variants = _counters(topology), {}
-    numbers = {broker.id: number for number, broker in enumerate(topology.brokers)}
-    for index, link in enumerate(topology.links):
-        varying = _varying(topology, language, link, counters, numbers)
-        arcs += _arcs(topology, index, link, varying.get(link.head) or varying.get(link.tail) or varying[None], numbers)
-        if len(varying) > 1:
-            variants[index] = varying
-    outs: list[list[int]] = [[] for _ in topology.brokers]
-    for number, arc in enumerate(arcs):
-        outs[arc.tail].append(number)
-    published, wanted = needs_of(topology, language)
-    further = tuple(entry_subscribers(topology, language))
-    filters = [(arc.tail, arc.head, arc.entries) for arc in arcs]
-    is_declared = (
-        topology.publications is not None or topology.subscriptions is not None or bool(declared_topics(topology))
-    )
-    return BridgedNetwork(
-        topology=topology,
-        language=language,
-        arcs=tuple(arcs),
-        outs=tuple(map(tuple, outs)),
-        guards=guards,
-        identity=tuple(_identity(broker, _visited(topology, broker)) for broker in topology.brokers),
-        published=published,
-        wanted=wanted,
-        declared=is_declared,
-        most_hops=max((limit for link in topology.links for limit in _hop_limits(topology, link)), default=0),
-        counters=len(counters),
-        has_choices=topology.has_choices,
-        has_deduplication=any(arc.deduplicated for arc in arcs),
-        variants=variants,
-        entry_subscribers=further,
-        joined_prefixes=joined_prefixes(topology, filters, wanted + further),
-    )
+@lru_cache(maxsize=4096)
+def exact_time(milliseconds: float) -> Time:
+    """Return the number that the user wrote."""
+    value = decimal_of(milliseconds)
+    return value.numerator if value.denominator == 1 else value
+
+
+def written_time(time: Time) -> str:
+    """Format a time with all its digits and without its unit."""
+    return written(Fraction(time))
+
+
+def time_limit(net: BridgedNetwork, topic: Topic) -> Time | None:
+    """Return the latency budget of a topic in the scenario of `net`, or None if none applies."""
+    budget = topic.latency_budget(has_failure=net.has_failure)
+    return None if budget is None else exact_time(budget)
+
+
+def processing_time(net: BridgedNetwork, node: int) -> Time:
+    """Return the ``processing_ms`` of a node's broker. A virtual host or account defaults to that of its host."""
+    brokers = net.topology.brokers
+    broker = brokers[net.owners[node]]
+    if not broker.processing_ms and broker.host is not None and broker.host in net.numbers:
+        broker = brokers[net.numbers[broker.host]]
+    return exact_time(broker.processing_ms)
+
+
+def arc_time(net: BridgedNetwork, arc: Arc) -> Time:
+    """Return the latency of an arc, plus the processing time of the broker that it enters."""
+    latency = exact_time(arc.latency_ms)
+    return latency if _is_inside_broker(net, arc) else latency + processing_time(net, arc.head)
+
+
+def path_time(net: BridgedNetwork, source: int, arcs: Iterable[Arc]) -> Time:
+    """Return the time of a path, including the brokers at both ends."""
+    return processing_time(net, source) + sum(arc_time(net, arc) for arc in arcs)
+
+
+def has_times(net: BridgedNetwork) -> bool:
+    """Return whether any link or broker takes time."""
+    return any(arc.latency_ms for arc in net.arcs) or any(broker.processing_ms for broker in net.topology.brokers)
+
+
+def states_latency(net: BridgedNetwork, arc: Arc) -> bool:
+    """Return whether the file gives an arc a latency, which may be 0."""
+    return bool(arc.latency_ms) or net.topology.links[arc.link].has_latency
+
+
+def lacks_latency(net: BridgedNetwork, arc: Arc) -> bool:
+    """Return whether an arc between two brokers counts a link as 0 ms only because the file gives it no latency."""
+    if arc.is_client:
+        return False
+    if net.topology.links[arc.link].wiring.latency_gap is not None:
+        return True
+    return not (states_latency(net, arc) or _is_inside_broker(net, arc))
+
+
+def has_unknown_latency(net: BridgedNetwork, arc: Arc) -> bool:
+    """Return whether an arc may cross a link that the brokers discover, and that has no latency."""
+    wiring = net.topology.links[arc.link].wiring
+    return wiring.latency_gap == "discovered" or (wiring.is_discovered and not net.topology.links[arc.link].has_latency)
+
+
+def _is_inside_broker(net: BridgedNetwork, arc: Arc) -> bool:
+    return net.owners[arc.tail] == net.owners[arc.head]
 
 
 def _varying(
@@ -684,7 +687,11 @@ class PartialLosses(NamedTuple):
 
 
 def partial_losses(topology: Topology) -> PartialLosses:
-    """Compare the size of each declared cluster with the largest parts that may fail together."""
+    """Compare the size of each declared cluster with the largest parts that may fail together.
+
+    An example is one zone of a cluster that spans three, if only one zone may fail. Every cluster then keeps a member.
+    Such a group matters only for the stores, so the search for lost messages omits it.
+    """
     sizes = {cluster.name: len(cluster.members) for cluster in topology.clusters if cluster.is_designed}
     if not sizes:
         return PartialLosses()

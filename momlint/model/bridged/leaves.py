@@ -1,19 +1,15 @@
-"""Groups the edges of a fleet into twins: swapping two of one *kind* changes no link, standby or requirement.
-
-For example, 500 shops with the same link and the same topics are one kind. The search for failures and the exports then
-let one shop stand for the others.
-
-Finds the edges and leaves of a fleet, and those that are interchangeable. The reductions skip or sample them.
+"""Finds the edges and leaves of a fleet, and those that are interchangeable. The reductions skip or sample them.
 
 An *edge* forwards nothing that it receives. A *leaf* is an edge in every failure, and exchanges each topic with at most
 one neighbour. No message between other brokers depends on a leaf.
 
 The *role* of an edge lists its settings and those of its arcs, without the names that only it uses. Edges with one role
-are *twins*. For example, two shops with the same link to one hub are twins: swapping them changes nothing.
+are *twins*. For example, two shops with the same link to one hub are twins: swapping them changes nothing. Every
+setting counts, unless this module lists it with the reason for omitting it (see `momlint.model.bridged.traits`).
 
-Returns the settings of a broker, arc, filter or subscription as a key, so that `leaves` can compare edges.
-
-Every field counts, unless it is listed here with the reason for omitting it (see `momlint.model.bridged.traits`).
+`TwinEdges` groups the edges by *kind*: swapping two of one kind changes no link, standby or requirement. For example,
+500 shops with the same link and the same topics are one kind. The search for failures and the exports then let one shop
+stand for the others.
 """
 
 from __future__ import annotations
@@ -86,107 +82,6 @@ need_traits = all_fields_except(
         "it repeats the pattern for the prefixes of other brokers": ("elsewhere",),
     },
 )
-
-
-class TwinEdges:
-    """Numbers the kinds of a topology's edges. Edges that `requirements` treat differently differ in kind."""
-
-    def __init__(self, net: BridgedNetwork, leaves: Leaves, requirements: Sequence[Requirement]) -> None:
-        self._net = net
-        self._leaves = leaves
-        self._requirements = requirements
-        self._forbidding = [requirement for requirement in requirements if requirement.never]
-        self._kinds = Numbering[Hashable]()
-        self._kind_at: dict[int, int | None] = {}
-
-    @cached_property
-    def are_comparable(self) -> bool:
-        """Return whether `kind` covers all that can tell two edges of this topology apart."""
-        net = self._net
-        if len(self._forbidding) > _MAX_FORBIDDING:
-            return False
-        if net.has_hosted or net.membership.runners or net.topology.has_address_choices or net.variants:
-            return False
-        # With `once`, a failed link puts a parallel one to use.
-        if net.has_once or any(arc.needs or arc.own_wire for arc in net.arcs):
-            return False
-        return not any(required.topic.clients or required.topic.queues for required in self._requirements)
-
-    def may_have_twins(self, broker: int) -> bool:
-        """Return whether a broker is an edge with its own identity and connections, which no failure changes."""
-        leaves = self._leaves
-        if broker not in leaves.edges or broker in leaves.changing or broker in self._net.topology.takeover:
-            return False
-        neighbours = {end for arc in leaves.arcs_of(broker) for end in (arc.tail, arc.head)} - {broker}
-        return leaves.has_own_names(broker) and leaves.edges.isdisjoint(neighbours)
-
-    def kind(self, edge: int) -> int | None:
-        """Return a number that is equal for edges whose exchange changes no link, standby or requirement."""
-        if edge not in self._kind_at:
-            self._kind_at[edge] = self._kinds[self._described(edge)] if self.may_have_twins(edge) else None
-        return self._kind_at[edge]
-
-    def _described(self, edge: int) -> Hashable:
-        leaves, topology = self._leaves, self._net.topology
-        forbidden = tuple([edge in requirement.never for requirement in self._forbidding])
-        clients = tuple(self._clients.get(edge, ()))
-        return (
-            leaves.role_with_clients(edge),
-            leaves.times(edge),
-            clients,
-            forbidden,
-            edge in topology.unprotected,
-        )
-
-    @cached_property
-    def _clients(self) -> dict[int, list[Hashable]]:
-        """Return the publishers and subscribers at each broker, by the positions of their requirements."""
-        clients: dict[int, list[Hashable]] = defaultdict(list)
-        for number, requirement in enumerate(self._requirements):
-            for publisher in requirement.publishers:
-                clients[publisher].append(number)
-            for subscriber in requirement.subscribers:
-                clients[subscriber.broker].append((number, type(subscriber).__name__))
-        return clients
-
-
-class Numbering(dict[_Key, int]):
-    """Numbers its keys in the order in which they are first read, so that their names do not count."""
-
-    def __missing__(self, key: _Key) -> int:
-        self[key] = number = len(self)
-        return number
-
-
-class Spoke(NamedTuple):
-    """The arc from an edge to its hub, and the one back if there is one."""
-
-    up: Arc
-    down: Arc | None
-
-
-def may_pass_on(net: BridgedNetwork, first: Arc, second: Arc) -> bool:
-    """Return False if no message can cross `second` directly after `first`."""
-    if not may_follow(net, first, second):
-        return False
-    # In sorted order, each `root` prefix is followed by all the prefixes that extend it.
-    arriving = {(prefix_after(entry), True) for entry in first.entries if not entry.deny}
-    leaving = {(prefix_of(entry.pattern), False) for entry in second.entries if not entry.deny}
-    root: Tokens | None = None
-    is_root_arriving = False
-    for prefix, is_arriving in sorted(arriving | leaving):
-        if root is None or prefix[: len(root)] != root:
-            root, is_root_arriving = prefix, is_arriving
-        elif is_arriving != is_root_arriving:
-            return True
-    return False
-
-
-def may_forward(net: BridgedNetwork, broker: int, arcs: Sequence[Arc]) -> bool:
-    """Return False if a broker can pass no message from one of some arcs to another."""
-    arriving = [arc for arc in arcs if arc.head == broker]
-    leaving = [arc for arc in arcs if arc.tail == broker]
-    return any(may_pass_on(net, first, second) for first, second in product(arriving, leaving))
 
 
 class Leaves:
@@ -426,6 +321,107 @@ class Leaves:
         for arc in self._net.arcs:
             ends[arc.connection].update((arc.tail, arc.head))
         return {connection: len(brokers) for connection, brokers in ends.items()}
+
+
+class TwinEdges:
+    """Numbers the kinds of a topology's edges. Edges that `requirements` treat differently differ in kind."""
+
+    def __init__(self, net: BridgedNetwork, leaves: Leaves, requirements: Sequence[Requirement]) -> None:
+        self._net = net
+        self._leaves = leaves
+        self._requirements = requirements
+        self._forbidding = [requirement for requirement in requirements if requirement.never]
+        self._kinds = Numbering[Hashable]()
+        self._kind_at: dict[int, int | None] = {}
+
+    @cached_property
+    def are_comparable(self) -> bool:
+        """Return whether `kind` covers all that can tell two edges of this topology apart."""
+        net = self._net
+        if len(self._forbidding) > _MAX_FORBIDDING:
+            return False
+        if net.has_hosted or net.membership.runners or net.topology.has_address_choices or net.variants:
+            return False
+        # With `once`, a failed link puts a parallel one to use.
+        if net.has_once or any(arc.needs or arc.own_wire for arc in net.arcs):
+            return False
+        return not any(required.topic.clients or required.topic.queues for required in self._requirements)
+
+    def may_have_twins(self, broker: int) -> bool:
+        """Return whether a broker is an edge with its own identity and connections, which no failure changes."""
+        leaves = self._leaves
+        if broker not in leaves.edges or broker in leaves.changing or broker in self._net.topology.takeover:
+            return False
+        neighbours = {end for arc in leaves.arcs_of(broker) for end in (arc.tail, arc.head)} - {broker}
+        return leaves.has_own_names(broker) and leaves.edges.isdisjoint(neighbours)
+
+    def kind(self, edge: int) -> int | None:
+        """Return a number that is equal for edges whose exchange changes no link, standby or requirement."""
+        if edge not in self._kind_at:
+            self._kind_at[edge] = self._kinds[self._described(edge)] if self.may_have_twins(edge) else None
+        return self._kind_at[edge]
+
+    def _described(self, edge: int) -> Hashable:
+        leaves, topology = self._leaves, self._net.topology
+        forbidden = tuple([edge in requirement.never for requirement in self._forbidding])
+        clients = tuple(self._clients.get(edge, ()))
+        return (
+            leaves.role_with_clients(edge),
+            leaves.times(edge),
+            clients,
+            forbidden,
+            edge in topology.unprotected,
+        )
+
+    @cached_property
+    def _clients(self) -> dict[int, list[Hashable]]:
+        """Return the publishers and subscribers at each broker, by the positions of their requirements."""
+        clients: dict[int, list[Hashable]] = defaultdict(list)
+        for number, requirement in enumerate(self._requirements):
+            for publisher in requirement.publishers:
+                clients[publisher].append(number)
+            for subscriber in requirement.subscribers:
+                clients[subscriber.broker].append((number, type(subscriber).__name__))
+        return clients
+
+
+class Numbering(dict[_Key, int]):
+    """Numbers its keys in the order in which they are first read, so that their names do not count."""
+
+    def __missing__(self, key: _Key) -> int:
+        self[key] = number = len(self)
+        return number
+
+
+class Spoke(NamedTuple):
+    """The arc from an edge to its hub, and the one back if there is one."""
+
+    up: Arc
+    down: Arc | None
+
+
+def may_pass_on(net: BridgedNetwork, first: Arc, second: Arc) -> bool:
+    """Return False if no message can cross `second` directly after `first`."""
+    if not may_follow(net, first, second):
+        return False
+    # In sorted order, each `root` prefix is followed by all the prefixes that extend it.
+    arriving = {(prefix_after(entry), True) for entry in first.entries if not entry.deny}
+    leaving = {(prefix_of(entry.pattern), False) for entry in second.entries if not entry.deny}
+    root: Tokens | None = None
+    is_root_arriving = False
+    for prefix, is_arriving in sorted(arriving | leaving):
+        if root is None or prefix[: len(root)] != root:
+            root, is_root_arriving = prefix, is_arriving
+        elif is_arriving != is_root_arriving:
+            return True
+    return False
+
+
+def may_forward(net: BridgedNetwork, broker: int, arcs: Sequence[Arc]) -> bool:
+    """Return False if a broker can pass no message from one of some arcs to another."""
+    arriving = [arc for arc in arcs if arc.head == broker]
+    leaving = [arc for arc in arcs if arc.tail == broker]
+    return any(may_pass_on(net, first, second) for first, second in product(arriving, leaving))
 
 
 def _relevant_filters(net: BridgedNetwork, leaf: int, prefix: Tokens, *, publishing: bool) -> Relevant:

@@ -1,8 +1,7 @@
-"""Limits the findings of one kind in a bridged topology.
+"""Limits the number of findings of one kind, and the time for each requirement.
 
-A topology with selectors has no limit, because the report folds the findings of each entry and counts its matches.
-
-Gives the check of each requirement its own time limit, so that an expensive one leaves the others decided.
+A topology with selectors has no limit of findings, because the report folds those of each entry and counts its matches.
+Each requirement has its own time limit, so that an expensive one leaves the others decided.
 """
 
 from __future__ import annotations

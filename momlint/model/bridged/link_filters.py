@@ -1,9 +1,7 @@
-"""Indexes filters by their literal parts.
+"""Compiles the topic filters of a link, and indexes filters by their literal parts.
 
 A `PrefixIndex` serves a set of topics, of which only a prefix is known. A filter without a literal prefix is then
 always a candidate. A `TopicIndex` serves one topic, so it can also use the end of a filter such as ``*.replica``.
-
-Compiles the topic filters of a link.
 """
 
 from __future__ import annotations
@@ -23,6 +21,45 @@ from momlint.model.topology.resolved import Link, LinkFilter, Topology
 T = TypeVar("T")
 #: This many filters of a link are scanned without an index.
 FEW_FILTERS = 4
+
+
+class ArcFilter(NamedTuple):
+    """A link's topic filter: forward topics that match `pattern`, remove the prefix `strip`, and prepend `add`.
+
+    The first matching entry of an arc applies. With `deny`, it blocks the topic. `given` is the entry as written, or
+    None if the arc has no filters. With `whole`, `add` is the complete new name of every matching topic.
+    """
+
+    pattern: Pattern | None
+    strip: Tokens
+    add: Tokens
+    deny: bool
+    place: Place
+    given: LinkFilter | None
+    whole: bool = False
+
+    def renamed(self, topic: Tokens, *, glued: bool) -> Tokens:
+        """Return the new name of a matching topic. The prefix is not stripped if the result would be empty."""
+        if self.whole:
+            return self.add
+        if self.strip and topic[: len(self.strip)] == self.strip:
+            rest = topic[len(self.strip) :]
+            empties = rest == () if glued else rest == ("",)
+            # Strip the prefix if the rest has some text, or if `add` gives an empty rest a name.
+            if (empties and self.add) or (rest and not empties):
+                topic = rest
+        return (*self.add, *topic)
+
+
+def entries_of(topology: Topology, language: Language, link: Link, variant: Variant | None) -> tuple[ArcFilter, ...]:
+    """Return the filters of a link, or those of one of its variants."""
+    filters = link.filters
+    if filters is None:
+        return (ArcFilter(pattern=None, strip=(), add=(), deny=False, place=link.place, given=None),)
+    if filters and variant is not None and variant.filters is not None:
+        place, syntax = filters[-1].place, filters[-1].syntax
+        filters = tuple(LinkFilter(place, text, deny=denies, syntax=syntax) for text, denies in variant.filters)
+    return tuple([_entry(topology, language, written) for written in filters])
 
 
 def prefix_of(pattern: Pattern | None) -> Tokens:
@@ -201,49 +238,10 @@ class FilterLists:
         return None
 
 
-class ArcFilter(NamedTuple):
-    """A link's topic filter: forward topics that match `pattern`, remove the prefix `strip`, and prepend `add`.
-
-    The first matching entry of an arc applies. With `deny`, it blocks the topic. `given` is the entry as written, or
-    None if the arc has no filters. With `whole`, `add` is the complete new name of every matching topic.
-    """
-
-    pattern: Pattern | None
-    strip: Tokens
-    add: Tokens
-    deny: bool
-    place: Place
-    given: LinkFilter | None
-    whole: bool = False
-
-    def renamed(self, topic: Tokens, *, glued: bool) -> Tokens:
-        """Return the new name of a matching topic. The prefix is not stripped if the result would be empty."""
-        if self.whole:
-            return self.add
-        if self.strip and topic[: len(self.strip)] == self.strip:
-            rest = topic[len(self.strip) :]
-            empties = rest == () if glued else rest == ("",)
-            # Strip the prefix if the rest has some text, or if `add` gives an empty rest a name.
-            if (empties and self.add) or (rest and not empties):
-                topic = rest
-        return (*self.add, *topic)
-
-
 def ends_allow_list(entries: Sequence[ArcFilter], entry: ArcFilter) -> bool:
     """Return whether an entry only denies the rest after a list of allowed topics, as NATS permissions do."""
     denies_all = entry.deny and entry.given is not None and entry.given.filter in (">", "#")
     return denies_all and entry is entries[-1] and not all(other.deny for other in entries)
-
-
-def entries_of(topology: Topology, language: Language, link: Link, variant: Variant | None) -> tuple[ArcFilter, ...]:
-    """Return the filters of a link, or those of one of its variants."""
-    filters = link.filters
-    if filters is None:
-        return (ArcFilter(pattern=None, strip=(), add=(), deny=False, place=link.place, given=None),)
-    if filters and variant is not None and variant.filters is not None:
-        place, syntax = filters[-1].place, filters[-1].syntax
-        filters = tuple(LinkFilter(place, text, deny=denies, syntax=syntax) for text, denies in variant.filters)
-    return tuple([_entry(topology, language, written) for written in filters])
 
 
 def _entry(topology: Topology, language: Language, written: LinkFilter) -> ArcFilter:

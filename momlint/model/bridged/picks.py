@@ -2,10 +2,6 @@
 
 For example, ``shop`` dials a load balancer in front of ``hub-1`` and ``hub-2``. A *way* gives some choices a pick, such
 as ``hub-2`` for that address. The other choices keep the broker that the topology specifies.
-
-Finds where a message could go if the arcs passed every topic under any name.
-
-The search ignores filters, renaming and visited sets. Every path of a message is therefore one of its paths.
 """
 
 from __future__ import annotations
@@ -138,7 +134,10 @@ def picks_of(net: BridgedNetwork, arc: Arc) -> Iterator[Pick]:
 
 
 class PossiblePaths:
-    """Answers questions about single arcs. Each answer takes time linear in the number of arcs."""
+    """Answers questions about single arcs. Each answer takes time linear in the number of arcs.
+
+    The search ignores filters, renaming and visited sets. Every path of a message is therefore one of its paths.
+    """
 
     def __init__(self, net: BridgedNetwork) -> None:
         self._net = net

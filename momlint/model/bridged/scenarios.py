@@ -1,9 +1,8 @@
 """Defines the failure scenarios of a bridged topology, and the network that remains in each.
 
-A scenario comes from a declared colour, or from a combination of failures that ``tolerate`` covers. A *floating node*
-is a stream that can move to another member of its cluster when its own fails.
-
-Records where the clients of the failed brokers are in one failure scenario.
+A scenario comes from a declared colour, or from a combination of failures that ``tolerate`` covers. Its `Moves` say
+where the clients of the failed brokers are. A *floating node* is a stream that can move to another member of its
+cluster when its own fails.
 """
 
 from __future__ import annotations

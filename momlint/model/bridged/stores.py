@@ -1,22 +1,8 @@
 """Finds the stores that a requirement needs at its publishers and subscribers.
 
 A store is a queue, stream or topic that a cluster replicates, or the cluster's own metadata. A route delivers only
-while its stores accept writes.
-
-Finds the deployed RabbitMQ queue that a subscriber of a design reads, if the entry names only its broker.
-
-For ``"sales.eu.#": {subscribers: [hub]}``, that is a queue at ``hub`` with this binding, or else one with a wider
-binding such as ``sales.#``. Without either, the subscriber declares its own queue.
-
-Finds the queues of other entries that get the messages of a requirement, in a RabbitMQ design.
-
-    "orders.eu.#": {publishers: [shop], subscribers: [hub], replicas: 3, tolerate: {brokers: 1}}
-    "orders.#": {publishers: [shop], subscribers: [hub], replicas: 1}
-
-RabbitMQ confirms a message only if all its queues take it. While the node with the queue of ``orders.#`` is down,
-``hub`` therefore rejects ``orders.eu.new`` too. Its sender repeats it, and the other queue gets each attempt.
-
-Finds the stores of the topics that match a filter, in a cluster that replicates each topic, as Kafka does.
+while its stores accept writes. `RequiredStores` lists them. For RabbitMQ, it also needs `BoundQueues` and
+`SharedExchanges`. `TopicStores` serves a cluster that replicates each topic, as Kafka does.
 """
 
 from __future__ import annotations
@@ -563,7 +549,12 @@ class RequiredStores:
 
 
 class BoundQueues:
-    """An index of the deployed queues by their bindings, which are in `Store.subscribed`."""
+    """An index of the deployed queues by their bindings, which are in `Store.subscribed`.
+
+    For ``"sales.eu.#": {subscribers: [hub]}``, the subscriber reads a deployed RabbitMQ queue at ``hub`` with this
+    binding, or else one with a wider binding such as ``sales.#``. Without either, the subscriber declares its own
+    queue.
+    """
 
     def __init__(self, clusters: Iterable[Cluster]) -> None:
         self._stores: dict[str, dict[str, list[Store]]] = {}
@@ -597,7 +588,16 @@ def _safety(store: Store) -> tuple[object, ...]:
 
 
 class SharedExchanges:
-    """The subscribers' queues at some `clusters`, which are brokers of a topology."""
+    """The subscribers' queues at some `clusters`, which are brokers of a topology.
+
+    Take two entries of a RabbitMQ design:
+
+        "orders.eu.#": {publishers: [shop], subscribers: [hub], replicas: 3, tolerate: {brokers: 1}}
+        "orders.#": {publishers: [shop], subscribers: [hub], replicas: 1}
+
+    RabbitMQ confirms a message only if all its queues take it. While the node with the queue of ``orders.#`` is down,
+    ``hub`` therefore rejects ``orders.eu.new`` too. Its sender repeats it, and the other queue gets each attempt.
+    """
 
     def __init__(self, topology: Topology, clusters: Collection[int]) -> None:
         self._topology = topology

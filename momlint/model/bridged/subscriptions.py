@@ -1,9 +1,6 @@
-"""Finds the subscriptions that may match one message under two names, for the reductions of the search.
+"""Lists the publications and subscriptions of a bridged topology, from its entries and from its two lists.
 
-The reductions divide the topics of a broker by prefix, and follow each part alone (see `ports`). If a link adds ``eu/``
-to ``sales/#``, a subscriber of ``#`` may get a copy from both parts. The prefix of such a subscription joins the parts.
-
-Lists the publications and subscriptions of a bridged topology, from its entries and from its two lists.
+Each of them is a `Need`: a broker with a topic filter.
 """
 
 from __future__ import annotations
@@ -22,58 +19,6 @@ from momlint.model.topology.takeover import targets_of
 
 #: This many publications or subscriptions of a broker are scanned without an index.
 FEW_NEEDS = 4
-
-
-def joined_prefixes(
-    topology: Topology, arcs: Sequence[tuple[int, int, Sequence[ArcFilter]]], subscriptions: Sequence[Need]
-) -> tuple[tuple[int, Tokens], ...]:
-    """Return each broker and prefix whose topics must stay together. An arc is its tail, its head and its filters."""
-    if not any(_renames_subscription(entries) for _, _, entries in arcs):
-        return ()
-    servers = _Servers(topology)
-    subscribed: dict[int, set[Tokens]] = defaultdict(set)
-    for need in subscriptions:
-        if need.is_part:
-            for broker in servers.of(need.broker):
-                subscribed[broker].add(prefix_of(need.arriving))
-        elif need.needs_one_copy and need.pattern is not None and not need.pattern.is_topic:
-            prefixes = {prefix_of(need.pattern), *(prefix_of(pattern) for _, pattern in need.elsewhere)}
-            for broker in servers.of(need.broker):
-                subscribed[broker] |= prefixes
-    joined = {(broker, prefix) for broker, prefixes in subscribed.items() for prefix in prefixes}
-    # A search may omit a leaf with its link, so the sender and its standbys must join those topics too.
-    standbys: dict[int, set[int]] = defaultdict(set)
-    for link in topology.links:
-        for end, others in link.alternatives:
-            standbys[end].update(others)
-    for tail, head, entries in arcs:
-        if head in subscribed:
-            prefixes = (
-                {prefix_of(entry.pattern) for entry in entries} if _renames_subscription(entries) else subscribed[head]
-            )
-            joined.update((sender, prefix) for sender in (tail, *standbys[tail]) for prefix in prefixes)
-    return tuple(sorted(joined))
-
-
-def _renames_subscription(entries: Sequence[ArcFilter]) -> bool:
-    return any(entry.add or entry.strip for entry in entries)
-
-
-class _Servers:
-    """The brokers at which the subscribers of another may end up."""
-
-    def __init__(self, topology: Topology) -> None:
-        self._topology = topology
-        self._numbers = {broker.id: number for number, broker in enumerate(topology.brokers)}
-        self._clusters = {node: cluster.nodes for cluster in topology.clusters for node in cluster.nodes}
-
-    def of(self, broker: int) -> Iterator[int]:
-        topology, own = self._topology, self._topology.brokers[broker]
-        yield broker
-        yield from targets_of(topology.takeover, broker, "subscribers")
-        if own.host in self._numbers and topology.takeover:
-            yield from topology.with_hosted(targets_of(topology.takeover, self._numbers[own.host], "subscribers"))
-        yield from (self._numbers[node] for node in self._clusters.get(own.id, ()) if node in self._numbers)
 
 
 class Need(NamedTuple):
@@ -124,6 +69,112 @@ class Need(NamedTuple):
         if self.required:
             return self.name
         return None if self.is_implied else ""
+
+
+def needs_of(topology: Topology, language: Language) -> tuple[tuple[Need, ...], tuple[Need, ...]]:
+    """Return the publications and the subscriptions, from ``topics``, ``publications`` and ``subscriptions``."""
+    published, wanted = [], []
+    prefixed = _PrefixedNeeds(topology, language)
+    topics, renames = declared_topics(topology), _renames(topology)
+    # An entry for an overlap has only a part of its subscribers' filter. The rest can also create demand, or get copies
+    # of an entry that shares no publishers.
+    needs_whole_filters = any(link.demand_hops is not None for link in topology.links)
+    needs_whole_filters |= any(topic.arrives_as for topic in topics)
+    for topic in topics:
+        read: Callable[[str], Pattern] = language.filter if topic.is_filter else language.topic
+        for broker in topic.publishers:
+            publication = prefixed.published_at(broker, topic.filter, topic.place, is_filter=topic.is_filter)
+            published.append(publication._replace(name=topic.name, entry=topic.name))
+        restricted = _restricted_clients(topic) if renames else {}
+        other_filter = topic.arrives_as or (needs_whole_filters and overlapping_filter(topology, topic.name))
+        for broker, place in topic.subscriber_places():
+            text = other_filter or topic.filter
+            new_need = prefixed.at(broker, text, place, language.filter if other_filter else read)
+            name = topic.name if topic.publishers else text
+            wanted.append(
+                new_need._replace(
+                    name=name,
+                    required=bool(topic.publishers),
+                    entry=topic.name,
+                    allows_duplicates=topic.allows_duplicates,
+                    is_implied=broker in restricted,
+                )
+            )
+        for queue in topic.queues:
+            for pattern in _inlet_patterns(queue, language):
+                wanted.append(Need(queue.node, pattern, topic.name, queue.place, required=True, is_implied=True))
+    for interests, needs in ((topology.publications, published), (topology.subscriptions, wanted)):
+        for interest in interests or ():
+            text = unshared(interest.filter, interest.syntax or topology.syntax)
+            if interest.syntax is not None:
+                pattern = language.filter(text, interest.syntax)
+                new_need = Need(interest.broker, pattern, interest.filter, interest.place)
+            elif needs is published:
+                new_need = prefixed.published_at(interest.broker, text, interest.place)
+            else:
+                new_need = prefixed.at(interest.broker, text, interest.place, language.filter)
+            needs.append(new_need._replace(local=interest.local, is_implied=interest.is_implied))
+    if not published and (wanted or not (topics or topology.publications is not None)):
+        # No publications are declared, so any broker may publish any topic.
+        published = [Need(index, None, "", topology.place) for index, _ in enumerate(topology.brokers)]
+    return tuple(published), tuple(wanted)
+
+
+def joined_prefixes(
+    topology: Topology, arcs: Sequence[tuple[int, int, Sequence[ArcFilter]]], subscriptions: Sequence[Need]
+) -> tuple[tuple[int, Tokens], ...]:
+    """Return each broker and prefix whose topics must stay together. An arc is its tail, its head and its filters.
+
+    The reductions divide the topics of a broker by prefix, and follow each part alone (see
+    `momlint.model.bridged.families`). If a link adds ``eu/`` to ``sales/#``, a subscriber of ``#`` may get a copy from
+    both parts. The prefix of such a subscription joins the parts.
+    """
+    if not any(_renames_subscription(entries) for _, _, entries in arcs):
+        return ()
+    servers = _Servers(topology)
+    subscribed: dict[int, set[Tokens]] = defaultdict(set)
+    for need in subscriptions:
+        if need.is_part:
+            for broker in servers.of(need.broker):
+                subscribed[broker].add(prefix_of(need.arriving))
+        elif need.needs_one_copy and need.pattern is not None and not need.pattern.is_topic:
+            prefixes = {prefix_of(need.pattern), *(prefix_of(pattern) for _, pattern in need.elsewhere)}
+            for broker in servers.of(need.broker):
+                subscribed[broker] |= prefixes
+    joined = {(broker, prefix) for broker, prefixes in subscribed.items() for prefix in prefixes}
+    # A search may omit a leaf with its link, so the sender and its standbys must join those topics too.
+    standbys: dict[int, set[int]] = defaultdict(set)
+    for link in topology.links:
+        for end, others in link.alternatives:
+            standbys[end].update(others)
+    for tail, head, entries in arcs:
+        if head in subscribed:
+            prefixes = (
+                {prefix_of(entry.pattern) for entry in entries} if _renames_subscription(entries) else subscribed[head]
+            )
+            joined.update((sender, prefix) for sender in (tail, *standbys[tail]) for prefix in prefixes)
+    return tuple(sorted(joined))
+
+
+def _renames_subscription(entries: Sequence[ArcFilter]) -> bool:
+    return any(entry.add or entry.strip for entry in entries)
+
+
+class _Servers:
+    """The brokers at which the subscribers of another may end up."""
+
+    def __init__(self, topology: Topology) -> None:
+        self._topology = topology
+        self._numbers = {broker.id: number for number, broker in enumerate(topology.brokers)}
+        self._clusters = {node: cluster.nodes for cluster in topology.clusters for node in cluster.nodes}
+
+    def of(self, broker: int) -> Iterator[int]:
+        topology, own = self._topology, self._topology.brokers[broker]
+        yield broker
+        yield from targets_of(topology.takeover, broker, "subscribers")
+        if own.host in self._numbers and topology.takeover:
+            yield from topology.with_hosted(targets_of(topology.takeover, self._numbers[own.host], "subscribers"))
+        yield from (self._numbers[node] for node in self._clusters.get(own.id, ()) if node in self._numbers)
 
 
 class _PrefixedNeeds:
@@ -195,55 +246,6 @@ def overlapping_filter(topology: Topology, key: str) -> str | None:
     """Return the filter of the written entry, if resolution has made the entry `key` for one of its overlaps."""
     sharing = topology.sharing.get(key)
     return None if sharing is None or sharing.source is None else sharing.subscribed
-
-
-def needs_of(topology: Topology, language: Language) -> tuple[tuple[Need, ...], tuple[Need, ...]]:
-    """Return the publications and the subscriptions, from ``topics``, ``publications`` and ``subscriptions``."""
-    published, wanted = [], []
-    prefixed = _PrefixedNeeds(topology, language)
-    topics, renames = declared_topics(topology), _renames(topology)
-    # An entry for an overlap has only a part of its subscribers' filter. The rest can also create demand, or get copies
-    # of an entry that shares no publishers.
-    needs_whole_filters = any(link.demand_hops is not None for link in topology.links)
-    needs_whole_filters |= any(topic.arrives_as for topic in topics)
-    for topic in topics:
-        read: Callable[[str], Pattern] = language.filter if topic.is_filter else language.topic
-        for broker in topic.publishers:
-            publication = prefixed.published_at(broker, topic.filter, topic.place, is_filter=topic.is_filter)
-            published.append(publication._replace(name=topic.name, entry=topic.name))
-        restricted = _restricted_clients(topic) if renames else {}
-        other_filter = topic.arrives_as or (needs_whole_filters and overlapping_filter(topology, topic.name))
-        for broker, place in topic.subscriber_places():
-            text = other_filter or topic.filter
-            new_need = prefixed.at(broker, text, place, language.filter if other_filter else read)
-            name = topic.name if topic.publishers else text
-            wanted.append(
-                new_need._replace(
-                    name=name,
-                    required=bool(topic.publishers),
-                    entry=topic.name,
-                    allows_duplicates=topic.allows_duplicates,
-                    is_implied=broker in restricted,
-                )
-            )
-        for queue in topic.queues:
-            for pattern in _inlet_patterns(queue, language):
-                wanted.append(Need(queue.node, pattern, topic.name, queue.place, required=True, is_implied=True))
-    for interests, needs in ((topology.publications, published), (topology.subscriptions, wanted)):
-        for interest in interests or ():
-            text = unshared(interest.filter, interest.syntax or topology.syntax)
-            if interest.syntax is not None:
-                pattern = language.filter(text, interest.syntax)
-                new_need = Need(interest.broker, pattern, interest.filter, interest.place)
-            elif needs is published:
-                new_need = prefixed.published_at(interest.broker, text, interest.place)
-            else:
-                new_need = prefixed.at(interest.broker, text, interest.place, language.filter)
-            needs.append(new_need._replace(local=interest.local, is_implied=interest.is_implied))
-    if not published and (wanted or not (topics or topology.publications is not None)):
-        # No publications are declared, so any broker may publish any topic.
-        published = [Need(index, None, "", topology.place) for index, _ in enumerate(topology.brokers)]
-    return tuple(published), tuple(wanted)
 
 
 def entry_subscribers(topology: Topology, language: Language) -> Iterator[Need]:

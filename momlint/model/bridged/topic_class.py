@@ -1,13 +1,12 @@
-"""Stores the graph of message states in linear space, and counts its paths.
-
-A hub with n connections has n states, each with n - 1 successors. States that differ only in their incoming connection
-therefore share one list of moves, a *junction*. Each state skips the moves of its own split-horizon group.
-
-Defines a topic class: a set of topics that every filter on their paths treats alike.
+"""Defines a topic class, a set of topics that every filter on their paths treats alike, and its graph of states.
 
 A class records the steps that forward it. A topic is a tuple of tokens, and a `Rewritten` gives its name after some
 links. For example, a link that replaces the prefix ``site/`` by ``hq/site1/`` gives ``Rewritten(cut=1, add=("hq",
 "site1"))``.
+
+A `StateGraph` stores the states of a message in linear space, and counts their paths. A hub with n connections has n
+states, each with n - 1 successors. States that differ only in their incoming connection therefore share one list of
+moves, a *junction*. Each state skips the moves of its own split-horizon group.
 """
 
 from __future__ import annotations
@@ -64,6 +63,90 @@ class Step(NamedTuple):
     topic: Rewritten
     nth: int = 0
     unless: frozenset[int] = frozenset()
+
+
+class NarrowingSet:
+    """A set of topics that is narrowed down as filters are applied.
+
+    Its topics match all `inside` constraints and no `outside` constraint.
+    """
+
+    def __init__(self, inside: tuple[Constraint, ...], outside: Iterable[Constraint] = ()) -> None:
+        self.inside = inside
+        self.outside: list[Constraint] = []
+        #: The prefix that all topics of the class share.
+        self.beginning: Tokens = max((beginning(constraint) for constraint in inside), key=len, default=())
+        #: Whether it has no other topic than `beginning`. No filter can then split it.
+        self.is_single = any(map(is_single, inside))
+        self._index = PrefixIndex()
+        for constraint in outside:
+            self.exclude(constraint)
+
+    def exclude(self, constraint: Constraint) -> None:
+        """Remove the topics that match `constraint`."""
+        self._index.add(beginning(constraint), len(self.outside))
+        self.outside.append(constraint)
+
+    def part(self, constraint: Constraint) -> Constrained:
+        """Return the subset of these topics that matches a filter constraint.
+
+        The result omits the exclusions whose prefix cannot overlap it.
+        """
+        longest = max(self.beginning, beginning(constraint), key=len)
+        outside = tuple(self.outside[number] for number in self._index.along(longest))
+        return Constrained((*self.inside, constraint), outside)
+
+    def rest(self, constraint: Constraint | None = None) -> Constrained:
+        """Return the topics that do not match `constraint`, or all topics if it is None."""
+        outside = [self.outside[number] for number in self._index.along(self.beginning)]
+        if constraint is not None:
+            outside.append(constraint)
+        return Constrained(self.inside, tuple(outside))
+
+
+#: A broker, and the name that a topic has there.
+BrokerTopic: TypeAlias = tuple[int, Rewritten]
+
+
+@dataclass
+class TopicClass:
+    """Topics published at `origin` that every filter on their paths treats alike. `example` is one of them.
+
+    `steps` maps (broker, topic) to the arcs that forward the class, before loop prevention. `deep` holds the (broker,
+    topic) pairs where the topic has grown or shrunk more than a loop-free path allows. The search stops there.
+    """
+
+    origin: int
+    topics: NarrowingSet
+    example: Tokens
+    steps: dict[BrokerTopic, tuple[Step, ...]] = field(default_factory=dict)
+    deep: set[BrokerTopic] = field(default_factory=set)
+    #: Steps that filters and hop limits allow, but that no subscription creates demand for.
+    unasked: dict[BrokerTopic, tuple[Step, ...]] = field(default_factory=dict)
+    #: Cached results of constraints. They hold for the whole class, and so for any part of it.
+    known: dict[Constraint, bool] = field(default_factory=dict)
+    #: Whether the class is one topic that `coinciding` found. None of its rewrites is then fixed.
+    is_isolated: bool = False
+    #: If the search stopped at a loop that renames the topic in every round, one such round.
+    loop: tuple[Step, ...] = ()
+    #: Whether an index has left out some links, filters or clients. The solver cannot notice a mistake in that.
+    is_indexed: bool = False
+
+    def can_shrink(self, topic: Rewritten) -> bool:
+        """Return whether a loop could strip ever more tokens from the topics after this rewrite."""
+        return not self.is_isolated and topic.cut != _EVERYTHING
+
+    def exceeds(self, topic: Rewritten, limit: int) -> bool:
+        """Return whether a rewrite adds or strips more than `limit` tokens."""
+        return len(topic.add) > limit or (topic.cut > limit and self.can_shrink(topic))
+
+    def called(self, topic: Rewritten) -> Tokens:
+        """Return an example of these topics after a topic rewrite."""
+        return (*topic.add, *self.example[topic.cut :])
+
+    def prefix(self, topic: Rewritten) -> Tokens:
+        """Return the prefix that all these topics share after a topic rewrite."""
+        return topic.add + self.topics.beginning[topic.cut :]
 
 
 Path: TypeAlias = tuple[Step, ...]
@@ -171,10 +254,6 @@ class _Tally:
         return [move for move in moves if move.group in self._awaited]
 
 
-#: A broker, and the name that a topic has there.
-BrokerTopic: TypeAlias = tuple[int, Rewritten]
-
-
 def coinciding(example: Tokens, spots: Iterable[tuple[Hashable, Rewritten]]) -> list[Tokens]:
     """Return the topics to which a fixed rewrite and another rewrite give the same name at one broker.
 
@@ -197,86 +276,6 @@ def coinciding(example: Tokens, spots: Iterable[tuple[Hashable, Rewritten]]) -> 
         if name[: len(add)] == add
     )
     return [topic for topic in dict.fromkeys(topics) if topic not in ((), ("",))]
-
-
-class NarrowingSet:
-    """A set of topics that is narrowed down as filters are applied.
-
-    Its topics match all `inside` constraints and no `outside` constraint.
-    """
-
-    def __init__(self, inside: tuple[Constraint, ...], outside: Iterable[Constraint] = ()) -> None:
-        self.inside = inside
-        self.outside: list[Constraint] = []
-        #: The prefix that all topics of the class share.
-        self.beginning: Tokens = max((beginning(constraint) for constraint in inside), key=len, default=())
-        #: Whether it has no other topic than `beginning`. No filter can then split it.
-        self.is_single = any(map(is_single, inside))
-        self._index = PrefixIndex()
-        for constraint in outside:
-            self.exclude(constraint)
-
-    def exclude(self, constraint: Constraint) -> None:
-        """Remove the topics that match `constraint`."""
-        self._index.add(beginning(constraint), len(self.outside))
-        self.outside.append(constraint)
-
-    def part(self, constraint: Constraint) -> Constrained:
-        """Return the subset of these topics that matches a filter constraint.
-
-        The result omits the exclusions whose prefix cannot overlap it.
-        """
-        longest = max(self.beginning, beginning(constraint), key=len)
-        outside = tuple(self.outside[number] for number in self._index.along(longest))
-        return Constrained((*self.inside, constraint), outside)
-
-    def rest(self, constraint: Constraint | None = None) -> Constrained:
-        """Return the topics that do not match `constraint`, or all topics if it is None."""
-        outside = [self.outside[number] for number in self._index.along(self.beginning)]
-        if constraint is not None:
-            outside.append(constraint)
-        return Constrained(self.inside, tuple(outside))
-
-
-@dataclass
-class TopicClass:
-    """Topics published at `origin` that every filter on their paths treats alike. `example` is one of them.
-
-    `steps` maps (broker, topic) to the arcs that forward the class, before loop prevention. `deep` holds the (broker,
-    topic) pairs where the topic has grown or shrunk more than a loop-free path allows. The search stops there.
-    """
-
-    origin: int
-    topics: NarrowingSet
-    example: Tokens
-    steps: dict[BrokerTopic, tuple[Step, ...]] = field(default_factory=dict)
-    deep: set[BrokerTopic] = field(default_factory=set)
-    #: Steps that filters and hop limits allow, but that no subscription creates demand for.
-    unasked: dict[BrokerTopic, tuple[Step, ...]] = field(default_factory=dict)
-    #: Cached results of constraints. They hold for the whole class, and so for any part of it.
-    known: dict[Constraint, bool] = field(default_factory=dict)
-    #: Whether the class is one topic that `coinciding` found. None of its rewrites is then fixed.
-    is_isolated: bool = False
-    #: If the search stopped at a loop that renames the topic in every round, one such round.
-    loop: tuple[Step, ...] = ()
-    #: Whether an index has left out some links, filters or clients. The solver cannot notice a mistake in that.
-    is_indexed: bool = False
-
-    def can_shrink(self, topic: Rewritten) -> bool:
-        """Return whether a loop could strip ever more tokens from the topics after this rewrite."""
-        return not self.is_isolated and topic.cut != _EVERYTHING
-
-    def exceeds(self, topic: Rewritten, limit: int) -> bool:
-        """Return whether a rewrite adds or strips more than `limit` tokens."""
-        return len(topic.add) > limit or (topic.cut > limit and self.can_shrink(topic))
-
-    def called(self, topic: Rewritten) -> Tokens:
-        """Return an example of these topics after a topic rewrite."""
-        return (*topic.add, *self.example[topic.cut :])
-
-    def prefix(self, topic: Rewritten) -> Tokens:
-        """Return the prefix that all these topics share after a topic rewrite."""
-        return topic.add + self.topics.beginning[topic.cut :]
 
 
 def shortest_rewrite(example: Tokens, cut: int, add: Tokens) -> Rewritten:

@@ -1,5 +1,13 @@
 """Confirms each query of the graph engine with an SMT solver, and counts the queries.
 
+    brokers: [a, b, c]
+    links: [{from: a, to: b}, {from: b, to: c}, {from: a, to: c}]
+
+    >>> cross_check = CrossCheck(Engines("auto"), Queries())
+    >>> cross_check.outcome(net, topic_class, outcome)  # The graph engine has found two copies at `c`.
+    >>> cross_check.queries.asked, cross_check.queries.confirmed
+    (1, 1)
+
 The graph engine states its answer as claims. Each method of `CrossCheck` unrolls a topic class into a `HopGraph`, asks
 the solver for a counterexample to the claims, and caches the answer, because many classes have the same flow.
 A *flow* is such a graph: it has a node for each hop that a message can take, and each path is one copy.
@@ -149,10 +157,6 @@ class Queries:
         self.left_out += other.left_out
         self.trusted |= other.trusted
         add_engine_uses(self.engine_uses, other.engine_uses)
-
-
-class _NotEncoded(Exception):
-    """The solver is not asked about the orders of arrival of a query. The graph engine's answer stands."""
 
 
 class CrossCheck:
@@ -510,6 +514,10 @@ class CrossCheck:
         deadline = None if timeout is None else cpu_seconds() + timeout
         limits = SolverLimits(rlimit or self.engines.rlimit, deadline, timeout, self._budget)
         return open_session(self.engines.solver, script, limits, most_true=most_true)
+
+
+class _NotEncoded(Exception):
+    """The solver is not asked about the orders of arrival of a query. The graph engine's answer stands."""
 
 
 def _fingerprint(net: BridgedNetwork, topic_class: TopicClass, starts: Iterable[BrokerTopic], question: object) -> int:

@@ -1,7 +1,7 @@
 """Connects the analysis of a bridged topology to the linter.
 
 The linter calls `BridgedAnalyser.analyse`, then `drafts` for the findings, and finally `outcome` for the proof.
-`stages.pipeline` lists the stages that produce both, and `proof` adds up their conclusions.
+`stages` lists the stages that produce both, and `proof` adds up their conclusions.
 """
 
 from __future__ import annotations

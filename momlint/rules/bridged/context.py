@@ -1,10 +1,9 @@
-"""Holds what every stage of a bridged analysis may read: the topology, the options and the cached searches.
+"""Holds what every stage of a bridged analysis may read, and runs each search under a limit on its CPU time.
 
-No stage stores a result here. It returns one, and `stages.pipeline` passes that to the stages that need it.
+The `BridgedContext` has the topology, the options and the cached searches. No stage stores a result here. It returns
+one, and `momlint.rules.bridged.stages` passes that to the stages that need it.
 
-Runs a query or a search of a bridged topology under a limit on its CPU time.
-
-Each function gives the work `seconds`, and pauses any enclosing limit meanwhile.
+Each of these functions gives the work `seconds`, and pauses any enclosing limit meanwhile:
 
     function    the work                    after a limit, the caller gets
     `ask`       returns one value           an `Unanswered` in place of that value

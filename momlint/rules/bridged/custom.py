@@ -1,22 +1,16 @@
 """Checks custom rules on bridged topologies, with the searches of the requirements.
 
-`stays_within` states a rule as ``never``, `hops_within` as ``max_hops``, and `survives` as an entry's ``tolerate``.
-Start with `searching`, which checks such requirements in normal operation and after each failure. `publishing` finds
-the messages that a rule selects.
+The published messages that a rule selects become requirements. A `RuleSearch` checks those in normal operation, in each
+colour and in each tolerated failure. There are three kinds of rule:
 
-Checks ``hops-within`` rules: each route of the selected topics gets the rule's limit as its ``max_hops``.
+- `stays_within` states a rule as ``never``: the selected messages must reach only the allowed brokers.
+- `hops_within` gives each route of the selected topics the rule's limit as its ``max_hops``.
+- `survives` makes the selected topics one more service level, whose ``tolerate`` has the rule's failures.
 
-Checks ``stays-within`` rules: the selected messages must reach only the allowed brokers.
-
-A rule selects topics and brokers, such as the topics with the tag ``personal`` and the brokers at the site ``eu``. Any
-other broker is *outside*. It violates the rule if it has a subscriber of a selected entry, or if any message on such a
-topic is published there or arrives there. It does not matter whether it forwards the message or subscribes to it.
-
-Checks ``survives`` rules: the selected topics form one more service level, with the rule's failures.
-
-Finds the published messages that a custom rule selects, as requirements that ask for nothing yet.
-
-Checks the requirements that stand for a custom rule, in normal operation, each colour and each tolerated failure.
+A ``stays-within`` rule selects topics and brokers, such as the topics with the tag ``personal`` and the brokers at the
+site ``eu``. Any other broker is *outside*. It violates the rule if it has a subscriber of a selected entry, or if any
+message on such a topic is published there or arrives there. It does not matter whether it forwards the message or
+subscribes to it.
 """
 
 from __future__ import annotations
@@ -74,6 +68,21 @@ UNNAMED = "any topic"
 MAX_ROUNDS = 20
 
 
+def check_custom_rules(context: BridgedContext, rules: Iterable[CustomRule]) -> Conclusions:
+    """Check each of some rules under its own time limit."""
+    return Conclusions(*(_check(context, rule) for rule in rules))
+
+
+def _check(context: BridgedContext, policy: CustomRule) -> Iterator[Conclusion]:
+    def search() -> Iterator[Conclusion]:
+        yield from _CHECKS[policy.check](policy, context.outcomes)
+
+    yield from context.collect(phrase("whether-rule-holds", code=policy.code, rule=policy.rule.id), search())
+    net = context.outcomes.net
+    if policy.check == "hops-within" and net.has_choices and net.forks.has_fallback:
+        yield Assumed({"idle-fallbacks"})
+
+
 def hops_within(policy: CustomRule, outcomes: Outcomes) -> Iterator[Draft]:
     """Yield one finding for each entry or subscription with too long a route. Raises `TooLarge` or `ReplayError`."""
     entries = {topic.name: topic for topic in selected_entries(policy, outcomes.net)}
@@ -126,21 +135,6 @@ def survives(policy: CustomRule, outcomes: Outcomes) -> Iterator[Draft]:
 
 
 _CHECKS = {"stays-within": stays_within, "hops-within": hops_within, "survives": survives}
-
-
-def check_custom_rules(context: BridgedContext, rules: Iterable[CustomRule]) -> Conclusions:
-    """Check each of some rules under its own time limit."""
-    return Conclusions(*(_check(context, rule) for rule in rules))
-
-
-def _check(context: BridgedContext, policy: CustomRule) -> Iterator[Conclusion]:
-    def search() -> Iterator[Conclusion]:
-        yield from _CHECKS[policy.check](policy, context.outcomes)
-
-    yield from context.collect(phrase("whether-rule-holds", code=policy.code, rule=policy.rule.id), search())
-    net = context.outcomes.net
-    if policy.check == "hops-within" and net.has_choices and net.forks.has_fallback:
-        yield Assumed({"idle-fallbacks"})
 
 
 def _check_stream_detours(policy: CustomRule, outcomes: Outcomes, routes: Sequence[Requirement]) -> None:

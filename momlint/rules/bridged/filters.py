@@ -1,4 +1,4 @@
-"""The stage for the rules that need no earlier result. Those are the rules about filters.
+"""The stage that reports mistakes in the topic filters of a bridged topology. It needs no earlier result.
 
     brokers: [a, b]
     links: [{from: a, to: b, topics: ["orders/*"]}]
@@ -6,20 +6,10 @@
     >>> [draft.code for draft in check_filters(context).drafts]  # MQTT has no wildcard `*`.
     ['MOM806']
 
-Each ``find_*`` module implements one rule as ``find(context)``, which yields its conclusions. Start with
-`find_misdirected_rewrite`. A rule that needs an earlier result belongs to one of the `stages`.
-
-MOM805: reports the filters that no message uses.
-
-MOM812: reports the rewrites that give a topic a name which nothing expects.
-
-MOM806: reports the filters that have the wildcards of another protocol.
-
-Reports mistakes in the topic filters of a bridged topology.
-
 - `dead_filters` (MOM805): an earlier filter shadows this one, or no published topic matches it.
 - `other_syntax` (MOM806): the filter uses another protocol's wildcards, such as ``*`` in MQTT.
-- `misdirected` (MOM812): a prefix remapping does not fit all the topics that the filter matches.
+- `misdirected` (MOM812): a prefix remapping does not fit all the topics that the filter matches, so a topic gets a name
+  that nothing expects.
 
 The ``entries`` of an arc are its compiled filters, and ``entry.given`` is the filter as written.
 """

@@ -8,9 +8,8 @@ The main question is which *properties* were checked. Take a file with one link,
     Checked(durable_routes=1)       durability was checked
     Violated("MOM803", ["orders"])  `orders` fails, and durability was skipped, because that check left its route out
 
-Defines the summary texts for what a bridged topology proves besides the delivery of its required routes.
-
-Lists what a proof does not cover, for ``Not covered``, as far as that follows from the topology's keys.
+`forbidden_claims` and `survival_claims` summarise what the topology proves besides delivery. `declared_limits` lists
+what the proof does not cover, for ``Not covered``, as far as that follows from the topology's keys.
 """
 
 from __future__ import annotations

@@ -1,19 +1,4 @@
-"""The stage that checks the planned streams and consumers of a NATS design, after its routes are known to deliver.
-
-    routing: {product: nats}
-    brokers: [hub, shop]
-    links: [{between: [shop, hub], kind: leaf}]
-    topics:
-      orders: {publishers: [shop], subscribers: [hub], durable: true}
-
-    >>> check_planned_streams(context, deliveries, earlier).drafts  # The link passes all that the streams need.
-    []
-
-A stream copies its messages over the links, with subjects of its own. If the filters of the links leave no plan for a
-route, that route is unchecked (MOM816). The verdict also lists the subjects that a consumer reads again after a
-failover.
-
-The stage that lists the settings which the requirements need in a deployment. It has no findings.
+"""The two stages that work out what the requirements need of a deployment: its settings, and the streams of NATS.
 
     routing: {product: mosquitto}
     brokers: [a, b]
@@ -25,8 +10,9 @@ The stage that lists the settings which the requirements need in a deployment. I
     >>> "persistence" in {setting.name for setting in settings}  # The brokers must save their queues.
     True
 
-Every input needs settings for its clients. A design also needs them for its brokers and links, and asks the plan of
-its product. In a deployment, the files have those settings, and the other stages judge them.
+`list_settings` has no findings. Every input needs settings for its clients. A design also needs them for its brokers
+and links, and asks the plan of its product. In a deployment, the files have those settings, and the other stages judge
+them.
 """
 
 from __future__ import annotations
@@ -47,8 +33,36 @@ if TYPE_CHECKING:
     from momlint.plan.design import Design
 
 
+def list_settings(context: BridgedContext, deliveries: Deliveries, earlier: Conclusions) -> Conclusions:
+    """List the settings that meet the conditions of the `earlier` stages. Without them, a proof is undecided."""
+    conclusions = Conclusions()
+    if deliveries.verdict is None or context.request.is_trial:
+        return conclusions
+    topology = context.topology
+    has_gateways = topology.clustering.has_origins and any(link.kind == "gateway" for link in topology.links)
+    if topology.clusters or context.durable_keys or has_gateways:
+        conclusions += context.collect(phrase("settings-check"), _of_routes(context, earlier.assumed))
+    if context.loaded.configuration is None and (of_links := _needs_of(context).of_links):
+        conclusions += of_links(context)
+    return conclusions
+
+
 def check_planned_streams(context: BridgedContext, deliveries: Deliveries, earlier: Conclusions) -> Conclusions:
-    """Report each route that no plan can serve, and what a failover does to the consumers."""
+    """Report each route that no plan can serve, and what a failover does to the consumers.
+
+    This stage runs for a NATS design, after its routes are known to deliver. A stream copies its messages over the
+    links, with subjects of its own. If the filters of the links leave no plan for a route, that route is unchecked
+    (MOM816). The verdict also lists the subjects that a consumer reads again after a failover. For example:
+
+        routing: {product: nats}
+        brokers: [hub, shop]
+        links: [{between: [shop, hub], kind: leaf}]
+        topics:
+          orders: {publishers: [shop], subscribers: [hub], durable: true}
+
+        >>> check_planned_streams(context, deliveries, earlier).drafts  # The link passes all that the streams need.
+        []
+    """
     topology = context.topology
     is_design = topology.clustering.has_origins and context.loaded.configuration is None
     if not (is_design and any(topology.entry_stores.values())) or deliveries.verdict is None:
@@ -74,20 +88,6 @@ def _search(context: BridgedContext) -> Iterator[Conclusion]:
         drafts.setdefault(context.loaded.origins.written(draft.place), draft)
     yield from map(Gap, drafts.values())
     yield from drafts.values()
-
-
-def list_settings(context: BridgedContext, deliveries: Deliveries, earlier: Conclusions) -> Conclusions:
-    """List the settings that meet the conditions of the `earlier` stages. Without them, a proof is undecided."""
-    conclusions = Conclusions()
-    if deliveries.verdict is None or context.request.is_trial:
-        return conclusions
-    topology = context.topology
-    has_gateways = topology.clustering.has_origins and any(link.kind == "gateway" for link in topology.links)
-    if topology.clusters or context.durable_keys or has_gateways:
-        conclusions += context.collect(phrase("settings-check"), _of_routes(context, earlier.assumed))
-    if context.loaded.configuration is None and (of_links := _needs_of(context).of_links):
-        conclusions += of_links(context)
-    return conclusions
 
 
 def _of_routes(context: BridgedContext, assumed: Set[str]) -> Iterator[Conclusion]:

@@ -1,29 +1,24 @@
-"""Runs only the searches that a trial or a draft needs, in place of `pipeline`.
+"""Lists the stages of a bridged analysis, and passes the result of each to those that need it.
 
     brokers: [a, b]
     links: [{from: a, to: b, topics: [stock]}]
     topics:
       orders: {publishers: [a], subscribers: [b]}
 
+    >>> results = run_stages(context, Conclusions())
+    >>> "MOM803" in [draft.code for draft in results.conclusions.drafts]  # The filter drops `orders`.
+    True
+
+A stage that takes ``earlier`` reads the conclusions so far, such as the entries that fail already. A disabled rule
+still runs, because its findings count for the verdict.
+
+A trial or a draft needs only some searches. `only_requirements` returns the state of each entry, and no finding.
+`only_delivery` returns findings, but knows only normal operation and the given colours:
+
     >>> [(entry.topic, sorted(entry.violated)) for entry in only_requirements(context)]
     [('orders', ['MOM803'])]
     >>> [draft.code for draft in only_delivery(context, colours=()).conclusions.drafts]
     ['MOM803']
-
-`only_requirements` returns the state of each entry, and no finding. `only_delivery` returns findings, but knows only
-normal operation and the given colours.
-
-Lists the stages of a bridged analysis, and passes the result of each to those that need it.
-
-    brokers: [a, b]
-    links: [{from: a, to: b}, {from: b, to: a}]
-
-    >>> results = run_stages(context, Conclusions())
-    >>> [draft.code for draft in results.conclusions.drafts]
-    ['MOM801']
-
-A stage that takes ``earlier`` reads the conclusions so far, such as the entries that fail already. A disabled rule
-still runs, because its findings count for the verdict.
 """
 
 from __future__ import annotations
@@ -72,6 +67,94 @@ from momlint.rules.bridged.proof import Results, left_open
 from momlint.rules.bridged.settings import check_planned_streams, list_settings
 from momlint.rules.bridged.stores.stage import check_stores, search_stores
 from momlint.rules.conclusions import Conclusion, Conclusions, set_aside
+
+
+def run_stages(context: BridgedContext, structure: Conclusions) -> Results:
+    """Run all stages. `structure` comes from the rules that read only the topology."""
+    earlier = structure + _follow_messages(context)
+    if earlier.of(Disagreement):
+        # The search and the solver disagree, so no later result could be trusted.
+        return Results(earlier + Conclusions([Undecided(DISAGREEMENT, ALL_ENTRIES)]), context.outcomes)
+
+    # Normal operation.
+    loops = check_loops(context)
+    earlier += loops.conclusions
+    if loops.is_stopped:
+        return Results(earlier, context.outcomes, is_followed=True, is_stopped=True)
+    earlier += check_filters(context)
+    deliveries = check_deliveries(context)
+    earlier += deliveries.conclusions
+    earlier += _check_single_points(context, deliveries)
+    earlier += check_doubts(context, deliveries)
+
+    # Outages and failures.
+    earlier += check_durability(context, loops, deliveries)
+    failures = check_failures(context, loops, deliveries, earlier)
+    earlier += failures.conclusions
+    earlier += check_stores(context, deliveries, earlier)
+    earlier = _without_needless_doubts(context, earlier)
+
+    # Further claims, and the conditions of the proof.
+    earlier += check_mistyped_keys(context, earlier)
+    earlier += _check_specifications(context)
+    earlier += check_planned_streams(context, deliveries, earlier)
+    earlier += check_premises(context, deliveries, earlier)
+    earlier += check_idle_keys(context, deliveries, earlier)
+    earlier += list_settings(context, deliveries, earlier)
+    earlier += check_undeclared_loops(context, failures)
+    earlier += _check_custom_rules(context)
+    return Results(earlier, context.outcomes, is_followed=True)
+
+
+def _follow_messages(context: BridgedContext) -> Conclusions:
+    """Follow every published message. ``context.outcomes`` keeps the paths for the later stages."""
+    skipped = skipped_requirements(context)
+    answer = context.ask(phrase("propagation-check"), context.outcomes.find_faults)
+    return Conclusions([skipped, answer] if isinstance(answer, NoAnswer) else [skipped])
+
+
+def _check_single_points(context: BridgedContext, deliveries: Deliveries) -> Conclusions:
+    if not (context.outcomes.finished and context.request.selects("MOM501")):
+        return Conclusions()
+    return context.run(phrase("single-failure-check"), _single_points(context, deliveries.verdict))
+
+
+def _single_points(context: BridgedContext, verdict: DeliveryVerdict | None) -> Iterator[Conclusion]:
+    """Yield the brokers and links whose failure alone loses a required message."""
+    from momlint.rules.bridged.failures.lost_routes import single_points
+
+    if verdict is None:
+        return
+    if has_service_levels(context.topology):
+        yield from context.in_levels(lambda level: single_points(level.outcomes, verdict), is_listed=True)
+    else:
+        yield from single_points(context.outcomes, verdict)  # The findings before a time limit stay.
+
+
+def _without_needless_doubts(context: BridgedContext, earlier: Conclusions) -> Conclusions:
+    if not any(draft.code in ("MOM511", "MOM603") for draft in earlier.drafts):
+        return earlier
+    from momlint.rules.bridged.spare_paths import without_needless_doubts
+
+    return without_needless_doubts(context, earlier, only_requirements)
+
+
+def _check_specifications(context: BridgedContext) -> Conclusions:
+    if not context.topology.specs:
+        return Conclusions()
+    from momlint.rules.bridged.specifications import check_specifications
+
+    return check_specifications(context)
+
+
+def _check_custom_rules(context: BridgedContext) -> Conclusions:
+    request, topics = context.request, context.topology.topics
+    rules = [rule for rule in request.policies if request.selects(rule.code) and rule.speaks_of(topics)]
+    if not rules:
+        return Conclusions()
+    from momlint.rules.bridged.custom import check_custom_rules
+
+    return check_custom_rules(context, rules)
 
 
 def only_requirements(context: BridgedContext) -> tuple[CheckedRequirement, ...]:
@@ -157,91 +240,3 @@ def _undelivered(context: BridgedContext, normal: RequirementSearch, colours: Co
         yield Unchecked("the run left out some failure scenarios", ALL_ENTRIES)
     yield Unchecked("the run left out `durable`", context.durable_keys)
     yield from drafts
-
-
-def run_stages(context: BridgedContext, structure: Conclusions) -> Results:
-    """Run all stages. `structure` comes from the rules that read only the topology."""
-    earlier = structure + _follow_messages(context)
-    if earlier.of(Disagreement):
-        # The search and the solver disagree, so no later result could be trusted.
-        return Results(earlier + Conclusions([Undecided(DISAGREEMENT, ALL_ENTRIES)]), context.outcomes)
-
-    # Normal operation.
-    loops = check_loops(context)
-    earlier += loops.conclusions
-    if loops.is_stopped:
-        return Results(earlier, context.outcomes, is_followed=True, is_stopped=True)
-    earlier += check_filters(context)
-    deliveries = check_deliveries(context)
-    earlier += deliveries.conclusions
-    earlier += _check_single_points(context, deliveries)
-    earlier += check_doubts(context, deliveries)
-
-    # Outages and failures.
-    earlier += check_durability(context, loops, deliveries)
-    failures = check_failures(context, loops, deliveries, earlier)
-    earlier += failures.conclusions
-    earlier += check_stores(context, deliveries, earlier)
-    earlier = _without_needless_doubts(context, earlier)
-
-    # Further claims, and the conditions of the proof.
-    earlier += check_mistyped_keys(context, earlier)
-    earlier += _check_specifications(context)
-    earlier += check_planned_streams(context, deliveries, earlier)
-    earlier += check_premises(context, deliveries, earlier)
-    earlier += check_idle_keys(context, deliveries, earlier)
-    earlier += list_settings(context, deliveries, earlier)
-    earlier += check_undeclared_loops(context, failures)
-    earlier += _check_custom_rules(context)
-    return Results(earlier, context.outcomes, is_followed=True)
-
-
-def _follow_messages(context: BridgedContext) -> Conclusions:
-    """Follow every published message. ``context.outcomes`` keeps the paths for the later stages."""
-    skipped = skipped_requirements(context)
-    answer = context.ask(phrase("propagation-check"), context.outcomes.find_faults)
-    return Conclusions([skipped, answer] if isinstance(answer, NoAnswer) else [skipped])
-
-
-def _without_needless_doubts(context: BridgedContext, earlier: Conclusions) -> Conclusions:
-    if not any(draft.code in ("MOM511", "MOM603") for draft in earlier.drafts):
-        return earlier
-    from momlint.rules.bridged.spare_paths import without_needless_doubts
-
-    return without_needless_doubts(context, earlier, only_requirements)
-
-
-def _check_single_points(context: BridgedContext, deliveries: Deliveries) -> Conclusions:
-    if not (context.outcomes.finished and context.request.selects("MOM501")):
-        return Conclusions()
-    return context.run(phrase("single-failure-check"), _single_points(context, deliveries.verdict))
-
-
-def _single_points(context: BridgedContext, verdict: DeliveryVerdict | None) -> Iterator[Conclusion]:
-    """Yield the brokers and links whose failure alone loses a required message."""
-    from momlint.rules.bridged.failures.lost_routes import single_points
-
-    if verdict is None:
-        return
-    if has_service_levels(context.topology):
-        yield from context.in_levels(lambda level: single_points(level.outcomes, verdict), is_listed=True)
-    else:
-        yield from single_points(context.outcomes, verdict)  # The findings before a time limit stay.
-
-
-def _check_specifications(context: BridgedContext) -> Conclusions:
-    if not context.topology.specs:
-        return Conclusions()
-    from momlint.rules.bridged.specifications import check_specifications
-
-    return check_specifications(context)
-
-
-def _check_custom_rules(context: BridgedContext) -> Conclusions:
-    request, topics = context.request, context.topology.topics
-    rules = [rule for rule in request.policies if request.selects(rule.code) and rule.speaks_of(topics)]
-    if not rules:
-        return Conclusions()
-    from momlint.rules.bridged.custom import check_custom_rules
-
-    return check_custom_rules(context, rules)

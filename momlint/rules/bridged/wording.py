@@ -1,3 +1,5 @@
+"""Adds to any bridged finding its scenario, its clients, its picked addresses or the number of omitted findings."""
+
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping

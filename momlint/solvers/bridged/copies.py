@@ -1,14 +1,12 @@
-"""Counts the copies of a message exactly, by encoding message paths of bounded length for a solver.
+"""Lets a solver count the copies of a message, by encoding paths of bounded length or the order of arrival.
 
-It shares the topic classes with the graph engine. Layer n holds the forwarding steps that can be a message's n-th hop.
-In the script, ``h<n>_<step>`` is true if the path takes that step as hop n, and ``e<n>`` if it ends after hop n.
+`decide` counts exactly, and shares the topic classes with the graph engine. Layer n holds the forwarding steps that can
+be a message's n-th hop. In the script, ``h<n>_<step>`` is true if the path takes that step as hop n, and ``e<n>`` if it
+ends after hop n. Path length is bounded if every arc has a hop limit or every broker uses a visited set. Otherwise the
+bound doubles until no path is that long or a path repeats a state.
 
-Path length is bounded if every arc has a hop limit or every broker uses a visited set. Otherwise the bound doubles
-until no path is that long or a path repeats a state.
-
-Lets a solver choose the order of arrival over ``deduplicated`` links, and the picks of choices.
-
-It shares no code with the graph engine's search of orders. ``relay_order.smt2.j2`` has the encoding.
+In an `OrderQuery`, the solver chooses the order of arrival over ``deduplicated`` links, and the picks of choices. It
+shares no code with the graph engine's search of orders. ``relay_order.smt2.j2`` has the encoding.
 """
 
 from __future__ import annotations

@@ -1,21 +1,23 @@
-"""Encodes the claim that every loop stays on some channels, whatever the topics are.
+"""Encodes the message flow of a topic class for a solver, in a formula of near-linear size.
 
-A *channel* holds the filters of one arc that lead from one topic prefix at its tail to one at its head.
+    brokers: [a, b, c]
+    links: [{from: a, to: b}, {from: b, to: c}, {from: a, to: c}]
 
-Lets a solver confirm that link filters keep a topic class from the rest of a topology.
-
-For example, a hub sends ``orders/1/#`` only to the first of its thousand shops. The class has no step to the others, so
-a query about its hops cannot check ``never``. This query has the filters of the other links, and the solver searches
-for a topic of the class that passes one.
-
-It covers the filters whose wildcards each match one token, apart from a final one that matches the rest.
-
-Encodes the message flow of a topic class for a solver, in a formula of near-linear size.
+    >>> flow, spots, grows = unroll(net, topic_class, [(0, Rewritten())])
+    >>> flow.sources  # Node 0 is `a`. Nodes 1 and 2 are the hops that leave it, and 3 is the hop from `b` to `c`.
+    ((), (0,), (0,), (1,))
+    >>> [(net.names[broker], hops) for (broker, _), hops in zip(spots, flow.spots)]
+    [('b', (1,)), ('c', (2, 3))]
+    >>> "(assert (= t1 true))" in flow.script(counting=True)  # Spot 1, which is `c`, gets two copies.
+    True
 
 A `HopGraph` is a graph with one node for each hop that a message can take. The solver decides whether the hops contain
-a cycle and which spots receive two copies.
+a cycle and which spots receive two copies. This module unrolls hop counters and visited sets with its own rules, and
+shares no code with the graph engine.
 
-This module unrolls hop counters and visited sets with its own rules, and shares no code with the graph engine.
+Two further queries confirm what a flow takes as given. `cycles_script` encodes the claim that every loop stays on some
+channels, whatever the topics are. A *channel* holds the filters of one arc that lead from one topic prefix at its tail
+to one at its head. `filter_query` encodes the claim that link filters keep a class from the rest of the topology.
 """
 
 from __future__ import annotations
@@ -43,6 +45,144 @@ Nodes: TypeAlias = tuple[int, ...]
 Claims: TypeAlias = tuple[tuple[Nodes, tuple[Nodes, ...]], ...]
 #: Pairs of a node and of alternatives. If the node has the message, all the hops of one alternative get it.
 Decisions: TypeAlias = tuple[tuple[int, tuple[Nodes, ...]], ...]
+
+
+def unroll(
+    net: BridgedNetwork, topic_class: TopicClass, starts: Sequence[BrokerTopic]
+) -> tuple[HopGraph, list[BrokerTopic], bool]:
+    """Return the flow of a class from `starts`, the spots that it reaches, and whether its topic keeps growing."""
+    return unroll_hops(net, topic_class, starts)[:3]
+
+
+class HopGraph(NamedTuple):
+    """A graph whose paths are the copies of a message. Classes that flow in the same way have equal values.
+
+    `sources` holds the predecessors of each node: first the origins, then the hops, then nodes that bundle hops.
+    `spots` holds the hops that arrive at each spot.
+    """
+
+    sources: tuple[Nodes, ...]
+    spots: tuple[Nodes, ...]
+    decisions: Decisions = ()
+
+    def with_choices(self, net: BridgedNetwork, first_hop: int, hops: Sequence[UnrolledHop]) -> HopGraph:
+        """Return the flow in which the hops of a fork get a message only through `decisions`."""
+        sources, last_hop = [*self.sources], first_hop + len(hops) - 1
+        offered: dict[tuple[int, Fork], list[tuple[int, int]]] = defaultdict(list)
+        for node, hop in enumerate(hops, first_hop):
+            if (fork := net.forks.of_arc.get(hop.step.arc)) is None:
+                continue
+            preceding, sources[node] = [*sources[node]], ()
+            for source in preceding:
+                if source > last_hop:
+                    preceding += self.sources[source]
+                elif not fork.optional:
+                    offered[source, fork].append((hop.step.arc, node))
+        decisions = tuple(
+            (source, tuple(tuple(node for arc, node in nodes if arc in arcs) for arcs in fork.alternatives))
+            for (source, fork), nodes in offered.items()
+        )
+        return HopGraph(tuple(sources), self.spots, decisions)
+
+    def only(self, spots: Iterable[int]) -> HopGraph:
+        """Return the subgraph of the hops to some spots. A cycle in it is a cycle of the whole flow."""
+        last_hop = max(map(max, self.spots), default=0)
+        nodes = [hop for spot in spots for hop in self.spots[spot]]
+        numbers = {node: number for number, node in enumerate(nodes)}
+        for node in nodes:
+            for source in self.sources[node]:
+                if source > last_hop and source not in numbers:
+                    numbers[source] = len(nodes)
+                    nodes.append(source)
+        return HopGraph(
+            tuple(tuple(numbers[source] for source in self.sources[node] if source in numbers) for node in nodes), ()
+        )
+
+    def script(self, *, counting: bool) -> str:
+        """Return the SMT-LIB script for loops and, with `counting`, duplicates."""
+        return template("smt/relay_flow.smt2.j2").render(**self._asdict(), counting=counting)
+
+    def requirement_script(
+        self,
+        arriving: Claims,
+        absent: Claims,
+        counted: frozenset[tuple[int, int]],
+        hops: int,
+        budget: TimeBudget | None = None,
+    ) -> str:
+        """Return the script for claims about arrivals within `hops`, or a time `budget`.
+
+        `counted` has the nodes that cross links, each with their number.
+        """
+        claims = {"arriving": arriving, "absent": absent}
+        return template("smt/relay_requirement.smt2.j2").render(
+            sources=self.sources,
+            decisions=self.decisions,
+            counted=dict(counted),
+            layers=hops + 1,
+            budget=budget,
+            **claims,
+        )
+
+
+class UnrolledHop(NamedTuple):
+    """A step of a message. A broker that forwards only once takes it only if it cannot take the steps in `rivals`."""
+
+    step: Step
+    rivals: tuple[Step, ...]
+
+
+def unroll_hops(
+    net: BridgedNetwork,
+    topic_class: TopicClass,
+    starts: Sequence[BrokerTopic],
+    *,
+    spare: bool = False,
+    most: int | None = None,
+) -> tuple[HopGraph, list[BrokerTopic], bool, list[UnrolledHop]]:
+    """Like `unroll`, but also return the hops, which are the nodes after the starts.
+
+    With `spare`, also include the hops that an earlier parallel link normally replaces. Raises `TooLarge` if there are
+    more than `most` hops.
+    """
+    # A state is a spot with a message's memory. `untaken` holds the hops of each state that are not yet in the graph,
+    # `arriving` the hops into it by split-horizon group, and `taken` the state and group that each hop leaves.
+    crossed: list[UnrolledHop] = []
+    numbers: dict[tuple[BrokerTopic, _Memory, bool], int] = {}
+    untaken = [[*_hops(net, topic_class, start, _empty(net), spare)] for start in starts]
+    arriving: dict[int, dict[object, list[int]]] = defaultdict(dict)
+    spots: dict[BrokerTopic, list[int]] = defaultdict(list)
+    taken: list[tuple[int, object]] = []
+    waiting: list[tuple[int, object]] = [(node, None) for node in range(len(starts))]
+    grows = False
+    for node, barred in waiting:
+        if most is not None and len(crossed) > most:
+            raise TooLarge
+        hops, untaken[node] = untaken[node], [hop for hop in untaken[node] if hop[0] == barred]
+        for group, hop, spot, memory in hops:
+            arc = net.arcs[hop.step.arc]
+            if group == barred:
+                continue
+            if spot in topic_class.deep:
+                grows = True
+                continue
+            passes_on = arc.is_client or net.guards[arc.head].passes_on
+            target = numbers.setdefault((spot, memory, passes_on), len(untaken))
+            if target == len(untaken):
+                onward = _hops(net, topic_class, spot, memory, spare)
+                untaken.append([after for after in onward if passes_on or net.arcs[after[1].step.arc].is_client])
+            barred_next = _barred_after(net, arc)
+            arriving[target].setdefault(barred_next, []).append(len(starts) + len(taken))
+            spots[spot].append(len(starts) + len(taken))
+            taken.append((node, group))
+            crossed.append(hop)
+            waiting.append((target, barred_next))
+    return (
+        HopGraph(_sources(len(starts), taken, arriving), tuple(map(tuple, spots.values()))),
+        [*spots],
+        grows,
+        crossed,
+    )
 
 
 def cycles_script(net: BridgedNetwork, channels: Sequence[Channel], cyclic: Sequence[Channel]) -> str:
@@ -125,7 +265,14 @@ def is_covered(net: BridgedNetwork, topic_class: TopicClass, borders: Sequence[B
 
 
 def filter_query(net: BridgedNetwork, topic_class: TopicClass, borders: Sequence[Border]) -> FilterQuery:
-    """Return the query for a topic of a class that crosses one of its borders."""
+    """Return the query for a topic of a class that crosses one of its borders.
+
+    For example, a hub sends ``orders/1/#`` only to the first of its thousand shops. The class has no step to the
+    others, so a query about its hops cannot check ``never``. This query has the filters of the other links, and the
+    solver searches for a topic of the class that passes one.
+
+    It covers the filters whose wildcards each match one token, apart from a final one that matches the rest.
+    """
     added = max(len(border.names[0].add) for border in borders)
     encoded = []
     for arcs, names in borders:
@@ -189,13 +336,6 @@ class _Memory(NamedTuple):
     visited: frozenset[str]
 
 
-class UnrolledHop(NamedTuple):
-    """A step of a message. A broker that forwards only once takes it only if it cannot take the steps in `rivals`."""
-
-    step: Step
-    rivals: tuple[Step, ...]
-
-
 class OutageLink(NamedTuple):
     """The number of a link's connection, and the fields of its `Durability` that decide where a message arrives."""
 
@@ -241,140 +381,9 @@ def time_budget(
     return TimeBudget(tuple(int(delay * scale) for delay in delays), int(limit * scale))
 
 
-class HopGraph(NamedTuple):
-    """A graph whose paths are the copies of a message. Classes that flow in the same way have equal values.
-
-    `sources` holds the predecessors of each node: first the origins, then the hops, then nodes that bundle hops.
-    `spots` holds the hops that arrive at each spot.
-    """
-
-    sources: tuple[Nodes, ...]
-    spots: tuple[Nodes, ...]
-    decisions: Decisions = ()
-
-    def with_choices(self, net: BridgedNetwork, first_hop: int, hops: Sequence[UnrolledHop]) -> HopGraph:
-        """Return the flow in which the hops of a fork get a message only through `decisions`."""
-        sources, last_hop = [*self.sources], first_hop + len(hops) - 1
-        offered: dict[tuple[int, Fork], list[tuple[int, int]]] = defaultdict(list)
-        for node, hop in enumerate(hops, first_hop):
-            if (fork := net.forks.of_arc.get(hop.step.arc)) is None:
-                continue
-            preceding, sources[node] = [*sources[node]], ()
-            for source in preceding:
-                if source > last_hop:
-                    preceding += self.sources[source]
-                elif not fork.optional:
-                    offered[source, fork].append((hop.step.arc, node))
-        decisions = tuple(
-            (source, tuple(tuple(node for arc, node in nodes if arc in arcs) for arcs in fork.alternatives))
-            for (source, fork), nodes in offered.items()
-        )
-        return HopGraph(tuple(sources), self.spots, decisions)
-
-    def only(self, spots: Iterable[int]) -> HopGraph:
-        """Return the subgraph of the hops to some spots. A cycle in it is a cycle of the whole flow."""
-        last_hop = max(map(max, self.spots), default=0)
-        nodes = [hop for spot in spots for hop in self.spots[spot]]
-        numbers = {node: number for number, node in enumerate(nodes)}
-        for node in nodes:
-            for source in self.sources[node]:
-                if source > last_hop and source not in numbers:
-                    numbers[source] = len(nodes)
-                    nodes.append(source)
-        return HopGraph(
-            tuple(tuple(numbers[source] for source in self.sources[node] if source in numbers) for node in nodes), ()
-        )
-
-    def script(self, *, counting: bool) -> str:
-        """Return the SMT-LIB script for loops and, with `counting`, duplicates."""
-        return template("smt/relay_flow.smt2.j2").render(**self._asdict(), counting=counting)
-
-    def requirement_script(
-        self,
-        arriving: Claims,
-        absent: Claims,
-        counted: frozenset[tuple[int, int]],
-        hops: int,
-        budget: TimeBudget | None = None,
-    ) -> str:
-        """Return the script for claims about arrivals within `hops`, or a time `budget`.
-
-        `counted` has the nodes that cross links, each with their number.
-        """
-        claims = {"arriving": arriving, "absent": absent}
-        return template("smt/relay_requirement.smt2.j2").render(
-            sources=self.sources,
-            decisions=self.decisions,
-            counted=dict(counted),
-            layers=hops + 1,
-            budget=budget,
-            **claims,
-        )
-
-
 def named(letter: str, numbers: Iterable[int]) -> list[str]:
     """Return the names of numbered Booleans."""
     return [f"{letter}{number}" for number in numbers]
-
-
-def unroll(
-    net: BridgedNetwork, topic_class: TopicClass, starts: Sequence[BrokerTopic]
-) -> tuple[HopGraph, list[BrokerTopic], bool]:
-    """Return the flow of a class from `starts`, the spots that it reaches, and whether its topic keeps growing."""
-    return unroll_hops(net, topic_class, starts)[:3]
-
-
-def unroll_hops(
-    net: BridgedNetwork,
-    topic_class: TopicClass,
-    starts: Sequence[BrokerTopic],
-    *,
-    spare: bool = False,
-    most: int | None = None,
-) -> tuple[HopGraph, list[BrokerTopic], bool, list[UnrolledHop]]:
-    """Like `unroll`, but also return the hops, which are the nodes after the starts.
-
-    With `spare`, also include the hops that an earlier parallel link normally replaces. Raises `TooLarge` if there are
-    more than `most` hops.
-    """
-    # A state is a spot with a message's memory. `untaken` holds the hops of each state that are not yet in the graph,
-    # `arriving` the hops into it by split-horizon group, and `taken` the state and group that each hop leaves.
-    crossed: list[UnrolledHop] = []
-    numbers: dict[tuple[BrokerTopic, _Memory, bool], int] = {}
-    untaken = [[*_hops(net, topic_class, start, _empty(net), spare)] for start in starts]
-    arriving: dict[int, dict[object, list[int]]] = defaultdict(dict)
-    spots: dict[BrokerTopic, list[int]] = defaultdict(list)
-    taken: list[tuple[int, object]] = []
-    waiting: list[tuple[int, object]] = [(node, None) for node in range(len(starts))]
-    grows = False
-    for node, barred in waiting:
-        if most is not None and len(crossed) > most:
-            raise TooLarge
-        hops, untaken[node] = untaken[node], [hop for hop in untaken[node] if hop[0] == barred]
-        for group, hop, spot, memory in hops:
-            arc = net.arcs[hop.step.arc]
-            if group == barred:
-                continue
-            if spot in topic_class.deep:
-                grows = True
-                continue
-            passes_on = arc.is_client or net.guards[arc.head].passes_on
-            target = numbers.setdefault((spot, memory, passes_on), len(untaken))
-            if target == len(untaken):
-                onward = _hops(net, topic_class, spot, memory, spare)
-                untaken.append([after for after in onward if passes_on or net.arcs[after[1].step.arc].is_client])
-            barred_next = _barred_after(net, arc)
-            arriving[target].setdefault(barred_next, []).append(len(starts) + len(taken))
-            spots[spot].append(len(starts) + len(taken))
-            taken.append((node, group))
-            crossed.append(hop)
-            waiting.append((target, barred_next))
-    return (
-        HopGraph(_sources(len(starts), taken, arriving), tuple(map(tuple, spots.values()))),
-        [*spots],
-        grows,
-        crossed,
-    )
 
 
 def _sources(

@@ -1,8 +1,8 @@
 """Encodes a CTL or LTL specification about one message for a solver.
 
-The states are the hops that `smt_flow` unrolls, and a term is a subformula. For LTL, each state is combined with a
-valuation of the terms, as in a tableau construction. No code is shared with the checkers in
-`momlint.analysers.temporal`.
+The states are the hops that `momlint.solvers.bridged.flow` unrolls, and a term is a subformula. For LTL, each state is
+combined with a valuation of the terms, as in a tableau construction. No code is shared with the checkers in
+`momlint.prove.temporal`.
 """
 
 from __future__ import annotations

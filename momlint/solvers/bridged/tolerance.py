@@ -1,8 +1,12 @@
-"""Lets the solver of a tolerance query make the picks of each ``choice``.
+"""Asks a solver for the first tolerated failure under which a goal holds, such as the loss of a message.
 
-Suppose that ``desk`` gives each job to ``left`` or ``right``. The graph of the job has a hop for each of the two links.
-A *decision* node now precedes them, and a *gate* between that node and each hop passes the job only if the solver has
-picked that link:
+`ToleranceQuery` holds the graphs that `momlint.prove.bridged.failures` builds, and renders them as a script.
+`FailureSearch` then lists the failures that satisfy it. A budget is the limit that ``tolerate`` sets for one kind of
+unit: connections (0), brokers (1) or groups (2).
+
+The solver also makes the `Picks` of each ``choice``. Suppose that ``desk`` gives each job to ``left`` or ``right``. The
+graph of the job has a hop for each of the two links. A *decision* node precedes them, and a *gate* between that node
+and each hop passes the job only if the solver has picked that link:
 
     desk ──▶ decision ──▶ gate ──▶ hop to left
                       └─▶ gate ──▶ hop to right
@@ -10,12 +14,6 @@ picked that link:
 The solver must pick a link that works. It may pick one whose filters or loop prevention then stop the job, as a broker
 does. Further picks only deliver more, so the query need not forbid them. Copies that can take the same hops share a
 decision, because the worst pick for one of them is also the worst for the others.
-
-Asks a solver for the first tolerated failure under which a goal holds, such as the loss of a message.
-
-`ToleranceQuery` holds the graphs that `smt_goals` and `smt_graphs` build, and renders them as a script. `FailureSearch`
-then lists the failures that satisfy it. A budget is the limit that ``tolerate`` sets for one kind of unit: connections
-(0), brokers (1) or groups (2).
 """
 
 from __future__ import annotations
@@ -47,107 +45,6 @@ _MAX_FEEDBACK, _MAX_CANDIDATES = 8, 128
 _Counts: TypeAlias = tuple[int, int, int, int]
 #: The nodes that pass a message on only if a broker picks them, each with the condition that it does.
 Gates: TypeAlias = tuple[tuple[int, Condition], ...]
-
-
-class _Group(NamedTuple):
-    """A choice: the broker that makes it, and the name of its group."""
-
-    broker: int
-    name: str
-
-
-class Picks:
-    """Adds the choices to the graphs of one model.
-
-    A model of the query needs only one goal, so all graphs can share their variables.
-    """
-
-    def __init__(self, model: FailureModel) -> None:
-        self._model = model
-        self._picked: dict[tuple[_Group, Nodes, int], dict[int, Condition]] = {}
-
-    def gated(
-        self, union: BridgedNetwork, graph: ConditionalGraph, hops: Mapping[int, UnrolledHop]
-    ) -> tuple[ConditionalGraph, Gates]:
-        """Return a graph with its decisions and gates after the other nodes, and the gates. Raises `TooLarge`."""
-        hops_by_group: dict[_Group, list[int]] = defaultdict(list)
-        for node, hop in hops.items():
-            arc = union.arcs[hop.step.arc]
-            if arc.choice is not None:
-                hops_by_group[_Group(arc.tail, arc.choice.group)].append(node)
-        if not hops_by_group:
-            return graph, ()
-        sources = list(graph.sources)
-        gates = []
-        for group, nodes in hops_by_group.items():
-            for node in nodes:
-                sources[node] = ()
-            for number, (onward, senders) in enumerate(_decisions(graph, hops, nodes).items()):
-                picked = self._picked_arcs(union, group, number)
-                decision = len(sources)
-                sources.append(tuple(senders))
-                for node in onward:
-                    gate = len(sources)
-                    sources.append((decision,))
-                    sources[node] += (gate,)
-                    gates.append((gate, picked[hops[node].step.arc]))
-        enabled = graph.enabled + (ALWAYS,) * (len(sources) - len(graph.sources))
-        return ConditionalGraph(tuple(sources), enabled, graph.origins), tuple(gates)
-
-    def _picked_arcs(self, union: BridgedNetwork, group: _Group, decision: int) -> dict[int, Condition]:
-        """Return the condition that one decision of a group picks each of its arcs."""
-        choices = {}
-        for arc in union.outs[group.broker]:
-            choice = union.arcs[arc].choice
-            if choice is not None and choice.group == group.name:
-                choices[arc] = choice
-        key = group, tuple(choices), decision
-        if key in self._picked:
-            return self._picked[key]
-
-        # The proof of delivery assumes that a fallback takes no message from a working link.
-        conditions, in_use = self._model.conditions, self._model.in_use
-        has_ordinary = conditions.some(in_use(arc) for arc in choices if not choices[arc].fallback)
-        is_candidate = {}
-        arcs_by_alternative = defaultdict(list)
-        for arc, choice in choices.items():
-            is_candidate[arc] = conditions.every((in_use(arc), negated(has_ordinary) if choice.fallback else ALWAYS))
-            arcs_by_alternative[choice.alternative].append(arc)
-
-        picked = {}
-        for arcs in arcs_by_alternative.values():
-            is_chosen = conditions.variable()
-            for arc in arcs:
-                picked[arc] = conditions.every((is_chosen, is_candidate[arc]))
-        may_drop = conditions.some(is_candidate[arc] for arc in choices if choices[arc].optional)
-        conditions.clauses.append((negated(conditions.some(is_candidate.values())), may_drop, *picked.values()))
-        self._picked[key] = picked
-        return picked
-
-
-def _decisions(graph: ConditionalGraph, hops: Mapping[int, UnrolledHop], nodes: list[int]) -> dict[Nodes, list[int]]:
-    """Group the origins and hops that precede some `nodes` by the nodes that they precede. Raises `TooLarge`."""
-    onward: dict[int, list[int]] = defaultdict(list)
-    pairs = 0
-    for node in nodes:
-        for sender in _senders(graph, hops, node):
-            onward[sender].append(node)
-            pairs += 1
-        if pairs > _MAX_PAIRS:
-            raise TooLarge
-    decisions: dict[Nodes, list[int]] = defaultdict(list)
-    for sender, following in onward.items():
-        decisions[tuple(following)].append(sender)
-    return decisions
-
-
-def _senders(graph: ConditionalGraph, hops: Mapping[int, UnrolledHop], node: int) -> Iterator[int]:
-    """Yield the origins and hops that precede a node. Any other node only bundles several of them."""
-    for source in graph.sources[node]:
-        if source < graph.origins or source in hops:
-            yield source
-        else:
-            yield from _senders(graph, hops, source)
 
 
 @dataclass(frozen=True)
@@ -187,33 +84,6 @@ class ConditionalGraph:
         return chosen
 
 
-def _cyclic(successors: Mapping[int, Sequence[int]], without: int | None = None) -> dict[int, list[int]]:
-    """Return the edges that are on cycles, without those of one node."""
-    edges = {**successors, without: ()} if without is not None else successors
-    cyclic = {}
-    for component in map(set, strong_components(edges, edges)):
-        for node in sorted(component):
-            if inside := [after for after in edges[node] if after in component]:
-                cyclic[node] = inside
-    return cyclic
-
-
-def _short_cycle(cyclic: Mapping[int, Sequence[int]]) -> list[int]:
-    """Return the nodes of a shortest cycle through the first node."""
-    first = next(iter(cyclic))
-    before = {first: first}
-    waiting = [first]
-    for node in waiting:
-        if first in cyclic[node]:
-            break
-        waiting += [after for after in cyclic[node] if after not in before]
-        before.update((after, node) for after in cyclic[node] if after not in before)
-    cycle = [node]
-    while cycle[-1] != first:
-        cycle.append(before[cycle[-1]])
-    return cycle
-
-
 class GoalRoutes(NamedTuple):
     """The routes that decide a goal. The field of `DeliveryQuery` that holds them specifies how: lost, reached or late.
 
@@ -251,27 +121,6 @@ class DeliveryQuery(NamedTuple):
     gates: Gates = ()
 
 
-def merged(deliveries: Iterable[DeliveryQuery]) -> list[DeliveryQuery]:
-    """Join the routes of the topics that flow alike, so that the query has each graph once."""
-    groups: dict[DeliveryQuery, list[DeliveryQuery]] = defaultdict(list)
-    for delivery in deliveries:
-        groups[delivery._replace(lost=(), reached=(), late=(), slow=(), detours=())].append(delivery)
-    return [
-        shared._replace(
-            lost=_distinct(delivery.lost for delivery in group),
-            reached=_distinct(delivery.reached for delivery in group),
-            late=_distinct(delivery.late for delivery in group),
-            slow=_distinct(delivery.slow for delivery in group),
-            detours=_distinct(delivery.detours for delivery in group),
-        )
-        for shared, group in groups.items()
-    ]
-
-
-def _distinct(routes: Iterable[Iterable[GoalRoutes]]) -> tuple[GoalRoutes, ...]:
-    return tuple(dict.fromkeys(chain.from_iterable(routes)))
-
-
 class Readers(NamedTuple):
     """Some nodes, and the keys of the entries whose subscribers may get the copies there."""
 
@@ -301,53 +150,6 @@ class DuplicateGraph(NamedTuple):
     def meeting(self) -> list[tuple[int, int]]:
         """Return the same as `parting` for the reversed graph and its origins."""
         return _exclusive_edges(dict(enumerate(self.graph.sources)), range(self.graph.origins))
-
-
-def distinct_copies(copies: Iterable[DuplicateGraph]) -> list[DuplicateGraph]:
-    """Join the entries of the topics that flow alike, so that the query has each graph once."""
-    groups: dict[DuplicateGraph, list[DuplicateGraph]] = defaultdict(list)
-    for graph in copies:
-        groups[graph._replace(refusing=(), reading=())].append(graph)
-    return [
-        shared._replace(
-            refusing=_by_entries(readers for graph in group for readers in graph.refusing),
-            reading=_by_entries(readers for graph in group for readers in graph.reading),
-        )
-        for shared, group in groups.items()
-    ]
-
-
-def _by_entries(all_readers: Iterable[Readers]) -> tuple[Readers, ...]:
-    """Join the entries that read the same nodes, and then the nodes that have the same entries."""
-    entries_at: dict[Nodes, set[str]] = defaultdict(set)
-    for nodes, entries in all_readers:
-        entries_at[nodes] |= entries
-    nodes_of: dict[frozenset[str], list[int]] = defaultdict(list)
-    for nodes, joined in entries_at.items():
-        if joined:
-            nodes_of[frozenset(joined)] += nodes
-    return tuple(Readers(tuple(joined), entries) for entries, joined in nodes_of.items())
-
-
-def _exclusive_edges(successors: Mapping[int, Sequence[int]], ends: Iterable[int]) -> list[tuple[int, int]]:
-    """Return each edge that leads to none of the `ends` that another edge from the same node leads to."""
-    reached = {end: 1 << number for number, end in enumerate(ends)}
-    for component in strong_components(successors, successors):
-        together = 0
-        for node in component:
-            together |= reached.get(node, 0)
-            for after in successors[node]:
-                together |= reached.get(after, 0)
-        reached.update(dict.fromkeys(component, together))
-    edges = []
-    for node, following in successors.items():
-        once = twice = 0
-        for after in following:
-            twice |= once & reached[after]
-            once |= reached[after]
-        if len(following) > 1:
-            edges += [(node, after) for after in following if not reached[after] & twice]
-    return edges
 
 
 @dataclass
@@ -407,17 +209,6 @@ class ToleranceQuery:
             alternatives=alternatives,
             entry_groups=self.entry_groups(),
         )
-
-
-def _limits_of(model: FailureModel, case: ToleratedCase) -> list[tuple[list[str], int]]:
-    """Return the variables that each limit of a case counts, with the most that may be true. The rest are false."""
-    units = [unit for budget in model.budgets for unit in budget.units]
-    limits = [([model.variables[unit] for unit in units if not may_fail(unit, [case])], 0)]
-    for limit in case:
-        counted = [model.variables[unit] for unit in units if unit.counts_against(limit)]
-        if len(counted) > limit.most:
-            limits.append((counted, limit.most))
-    return limits
 
 
 class FailureWitness(NamedTuple):
@@ -540,6 +331,213 @@ class FailureSearch:
 
     def _exactly(self, budget: int, length: int, count: int) -> Iterable[Formula]:
         return _at_least(budget, length, count), No(_at_least(budget, length, count + 1))
+
+
+class _Group(NamedTuple):
+    """A choice: the broker that makes it, and the name of its group."""
+
+    broker: int
+    name: str
+
+
+class Picks:
+    """Adds the choices to the graphs of one model.
+
+    A model of the query needs only one goal, so all graphs can share their variables.
+    """
+
+    def __init__(self, model: FailureModel) -> None:
+        self._model = model
+        self._picked: dict[tuple[_Group, Nodes, int], dict[int, Condition]] = {}
+
+    def gated(
+        self, union: BridgedNetwork, graph: ConditionalGraph, hops: Mapping[int, UnrolledHop]
+    ) -> tuple[ConditionalGraph, Gates]:
+        """Return a graph with its decisions and gates after the other nodes, and the gates. Raises `TooLarge`."""
+        hops_by_group: dict[_Group, list[int]] = defaultdict(list)
+        for node, hop in hops.items():
+            arc = union.arcs[hop.step.arc]
+            if arc.choice is not None:
+                hops_by_group[_Group(arc.tail, arc.choice.group)].append(node)
+        if not hops_by_group:
+            return graph, ()
+        sources = list(graph.sources)
+        gates = []
+        for group, nodes in hops_by_group.items():
+            for node in nodes:
+                sources[node] = ()
+            for number, (onward, senders) in enumerate(_decisions(graph, hops, nodes).items()):
+                picked = self._picked_arcs(union, group, number)
+                decision = len(sources)
+                sources.append(tuple(senders))
+                for node in onward:
+                    gate = len(sources)
+                    sources.append((decision,))
+                    sources[node] += (gate,)
+                    gates.append((gate, picked[hops[node].step.arc]))
+        enabled = graph.enabled + (ALWAYS,) * (len(sources) - len(graph.sources))
+        return ConditionalGraph(tuple(sources), enabled, graph.origins), tuple(gates)
+
+    def _picked_arcs(self, union: BridgedNetwork, group: _Group, decision: int) -> dict[int, Condition]:
+        """Return the condition that one decision of a group picks each of its arcs."""
+        choices = {}
+        for arc in union.outs[group.broker]:
+            choice = union.arcs[arc].choice
+            if choice is not None and choice.group == group.name:
+                choices[arc] = choice
+        key = group, tuple(choices), decision
+        if key in self._picked:
+            return self._picked[key]
+
+        # The proof of delivery assumes that a fallback takes no message from a working link.
+        conditions, in_use = self._model.conditions, self._model.in_use
+        has_ordinary = conditions.some(in_use(arc) for arc in choices if not choices[arc].fallback)
+        is_candidate = {}
+        arcs_by_alternative = defaultdict(list)
+        for arc, choice in choices.items():
+            is_candidate[arc] = conditions.every((in_use(arc), negated(has_ordinary) if choice.fallback else ALWAYS))
+            arcs_by_alternative[choice.alternative].append(arc)
+
+        picked = {}
+        for arcs in arcs_by_alternative.values():
+            is_chosen = conditions.variable()
+            for arc in arcs:
+                picked[arc] = conditions.every((is_chosen, is_candidate[arc]))
+        may_drop = conditions.some(is_candidate[arc] for arc in choices if choices[arc].optional)
+        conditions.clauses.append((negated(conditions.some(is_candidate.values())), may_drop, *picked.values()))
+        self._picked[key] = picked
+        return picked
+
+
+def _decisions(graph: ConditionalGraph, hops: Mapping[int, UnrolledHop], nodes: list[int]) -> dict[Nodes, list[int]]:
+    """Group the origins and hops that precede some `nodes` by the nodes that they precede. Raises `TooLarge`."""
+    onward: dict[int, list[int]] = defaultdict(list)
+    pairs = 0
+    for node in nodes:
+        for sender in _senders(graph, hops, node):
+            onward[sender].append(node)
+            pairs += 1
+        if pairs > _MAX_PAIRS:
+            raise TooLarge
+    decisions: dict[Nodes, list[int]] = defaultdict(list)
+    for sender, following in onward.items():
+        decisions[tuple(following)].append(sender)
+    return decisions
+
+
+def _senders(graph: ConditionalGraph, hops: Mapping[int, UnrolledHop], node: int) -> Iterator[int]:
+    """Yield the origins and hops that precede a node. Any other node only bundles several of them."""
+    for source in graph.sources[node]:
+        if source < graph.origins or source in hops:
+            yield source
+        else:
+            yield from _senders(graph, hops, source)
+
+
+def _cyclic(successors: Mapping[int, Sequence[int]], without: int | None = None) -> dict[int, list[int]]:
+    """Return the edges that are on cycles, without those of one node."""
+    edges = {**successors, without: ()} if without is not None else successors
+    cyclic = {}
+    for component in map(set, strong_components(edges, edges)):
+        for node in sorted(component):
+            if inside := [after for after in edges[node] if after in component]:
+                cyclic[node] = inside
+    return cyclic
+
+
+def _short_cycle(cyclic: Mapping[int, Sequence[int]]) -> list[int]:
+    """Return the nodes of a shortest cycle through the first node."""
+    first = next(iter(cyclic))
+    before = {first: first}
+    waiting = [first]
+    for node in waiting:
+        if first in cyclic[node]:
+            break
+        waiting += [after for after in cyclic[node] if after not in before]
+        before.update((after, node) for after in cyclic[node] if after not in before)
+    cycle = [node]
+    while cycle[-1] != first:
+        cycle.append(before[cycle[-1]])
+    return cycle
+
+
+def merged(deliveries: Iterable[DeliveryQuery]) -> list[DeliveryQuery]:
+    """Join the routes of the topics that flow alike, so that the query has each graph once."""
+    groups: dict[DeliveryQuery, list[DeliveryQuery]] = defaultdict(list)
+    for delivery in deliveries:
+        groups[delivery._replace(lost=(), reached=(), late=(), slow=(), detours=())].append(delivery)
+    return [
+        shared._replace(
+            lost=_distinct(delivery.lost for delivery in group),
+            reached=_distinct(delivery.reached for delivery in group),
+            late=_distinct(delivery.late for delivery in group),
+            slow=_distinct(delivery.slow for delivery in group),
+            detours=_distinct(delivery.detours for delivery in group),
+        )
+        for shared, group in groups.items()
+    ]
+
+
+def _distinct(routes: Iterable[Iterable[GoalRoutes]]) -> tuple[GoalRoutes, ...]:
+    return tuple(dict.fromkeys(chain.from_iterable(routes)))
+
+
+def distinct_copies(copies: Iterable[DuplicateGraph]) -> list[DuplicateGraph]:
+    """Join the entries of the topics that flow alike, so that the query has each graph once."""
+    groups: dict[DuplicateGraph, list[DuplicateGraph]] = defaultdict(list)
+    for graph in copies:
+        groups[graph._replace(refusing=(), reading=())].append(graph)
+    return [
+        shared._replace(
+            refusing=_by_entries(readers for graph in group for readers in graph.refusing),
+            reading=_by_entries(readers for graph in group for readers in graph.reading),
+        )
+        for shared, group in groups.items()
+    ]
+
+
+def _by_entries(all_readers: Iterable[Readers]) -> tuple[Readers, ...]:
+    """Join the entries that read the same nodes, and then the nodes that have the same entries."""
+    entries_at: dict[Nodes, set[str]] = defaultdict(set)
+    for nodes, entries in all_readers:
+        entries_at[nodes] |= entries
+    nodes_of: dict[frozenset[str], list[int]] = defaultdict(list)
+    for nodes, joined in entries_at.items():
+        if joined:
+            nodes_of[frozenset(joined)] += nodes
+    return tuple(Readers(tuple(joined), entries) for entries, joined in nodes_of.items())
+
+
+def _exclusive_edges(successors: Mapping[int, Sequence[int]], ends: Iterable[int]) -> list[tuple[int, int]]:
+    """Return each edge that leads to none of the `ends` that another edge from the same node leads to."""
+    reached = {end: 1 << number for number, end in enumerate(ends)}
+    for component in strong_components(successors, successors):
+        together = 0
+        for node in component:
+            together |= reached.get(node, 0)
+            for after in successors[node]:
+                together |= reached.get(after, 0)
+        reached.update(dict.fromkeys(component, together))
+    edges = []
+    for node, following in successors.items():
+        once = twice = 0
+        for after in following:
+            twice |= once & reached[after]
+            once |= reached[after]
+        if len(following) > 1:
+            edges += [(node, after) for after in following if not reached[after] & twice]
+    return edges
+
+
+def _limits_of(model: FailureModel, case: ToleratedCase) -> list[tuple[list[str], int]]:
+    """Return the variables that each limit of a case counts, with the most that may be true. The rest are false."""
+    units = [unit for budget in model.budgets for unit in budget.units]
+    limits = [([model.variables[unit] for unit in units if not may_fail(unit, [case])], 0)]
+    for limit in case:
+        counted = [model.variables[unit] for unit in units if unit.counts_against(limit)]
+        if len(counted) > limit.most:
+            limits.append((counted, limit.most))
+    return limits
 
 
 def _at_least(budget: int, length: int, count: int) -> str:

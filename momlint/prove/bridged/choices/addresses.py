@@ -3,19 +3,14 @@
 A *way* maps some choices to the position of the picked broker. The other choices keep position 0, which the topology
 specifies.
 
-Trying every way takes exponential time, but one message depends on only a few choices. So choices that no message has
-in common vary together. For example, a fleet whose edges each connect to one of three replicas needs only three ways.
-See `dependence` for terminal and inner choices.
+Trying every way takes exponential time, but one message depends on only a few choices. So `Ways` varies the choices
+that no message has in common together. For example, a fleet whose edges each connect to one of three replicas needs
+only three ways.
 
-Finds the address choices that a message between two brokers can depend on.
-
-A *terminal* is a broker that forwards nothing it receives, so the choices of its links matter only for messages that
-start or end there. All other choices are *inner*. So is one that moves a link into a ``choice`` group with other links,
-its *rivals*, because that link may then take their messages.
-
-To find the inner choices of a message, this module builds one topology with the arcs of all picks and standbys, and
-collects the links on the message's paths there. A set of links is an integer with one bit per link that has an inner
-choice. See `ports` for ports and channels.
+`Dependence` finds the choices of a message between two brokers. A *terminal* is a broker that forwards nothing it
+receives, so the choices of its links matter only for messages that start or end there. All other choices are *inner*.
+So is one that moves a link into a ``choice`` group with other links, its *rivals*, because that link may then take
+their messages. `momlint.model.bridged.families` defines ports and channels.
 """
 
 from __future__ import annotations
@@ -223,7 +218,11 @@ def _without_first_picks(ways: Iterable[Way]) -> list[Way]:
 
 
 class Dependence:
-    """The address choices of a topology, by name."""
+    """The address choices of a topology, by name.
+
+    To find the inner choices of a message, it builds one topology with the arcs of all picks and standbys, and collects
+    the links on the message's paths there. A set of links is an integer with one bit per link that has an inner choice.
+    """
 
     def __init__(self, net: BridgedNetwork) -> None:
         #: For each terminal, the choices on its outgoing links and on its incoming links.

@@ -1,14 +1,4 @@
-"""Finds the origins whose messages reach each target under every choice at run time.
-
-This applies `certainty` to the `Arrivals` of one topic class. The order of arrival at the receiver of a
-``deduplicated`` link is such a choice too.
-
-Measures the latency of the routes of one topic class.
-
-The latency of a route is the time of its earliest copy, under the slowest choices at run time. A message reaches a
-numbered target if it reaches one of its spots.
-
-Decides which targets a copy of a message is certain to reach, whatever the brokers choose at run time.
+"""Decides which targets a message is certain to reach, and how soon, whatever the brokers choose at run time.
 
 A fork is a set of arcs of which a broker picks one alternative for each copy, as a load balancer does. A copy is
 certain to reach a target in three cases:
@@ -17,8 +7,12 @@ certain to reach a target in three cases:
 - An arc outside any fork leads to a copy that is certain to reach the target.
 - Every alternative of one fork leads to such a copy.
 
-Brokers choose for each copy separately, so one backward pass decides this without enumerating the choices. A set of
-targets is an integer with one bit per target.
+Brokers choose for each copy separately, so `Certainty` decides this in one backward pass, without enumerating the
+choices. `Guarantees` applies it to the `Arrivals` of one topic class. The order of arrival at the receiver of a
+``deduplicated`` link is such a choice too. `RouteTimes` measures the latency of a route: the time of its earliest copy,
+under the slowest choices.
+
+A message reaches a numbered target if it reaches one of its spots. A set of targets is an integer with one bit each.
 """
 
 from __future__ import annotations

@@ -1,35 +1,28 @@
-"""Lets workers check a long list of requirements. The result is that of `delivery.Judge.check_all`.
+"""Judges the requirements of a bridged topology, in normal operation or in one failure scenario.
 
-Most requirements hold, and add only counts to the verdict. So a worker returns the *runs* of consecutive requirements
-that hold. Suppose that it gets the requirements 0 to 9, of which 4 fails. It returns a run of four at position 0, and a
-run of five at position 5. This process then checks only number 4 again, for the examples of its finding.
-
-Combines the delivery results for several picks of addresses.
-
-Some link addresses may lead to any of several brokers. A way gives each such choice a pick (see `picks`). If only some
-ways lose a message, the finding blames a choice in which they differ from a way that delivers it.
-
-Judges the requirements of a bridged topology, in normal operation or in one failure scenario.
-
-Take this topology:
-
+    brokers: [shop, hub, cloud]
     links:
       - {from: shop, to: hub, topics: ["sales/eu/#"]}
       - {from: hub, to: cloud}
     topics:
       "sales/#": {publishers: [shop], subscribers: [hub], never: [cloud]}
 
-`_Check.run` judges its requirement in three steps:
+    >>> verdict = check_requirements(net)
+    >>> [net.names[loss.subscriber.broker] for loss in verdict.lost]
+    ['hub']
+    >>> [net.names[trip.broker] for trip in verdict.forbidden]
+    ['cloud']
+
+`_Check.run` judges each requirement in three steps:
 
 1. A `Follower` splits ``sales/#`` into topic classes: ``sales/eu/#`` and the rest. A graph search finds where each
    class arrives. The first reaches ``hub`` and ``cloud``, and the second stays at ``shop``.
 2. `RequiredRoutes` compares those arrivals with the subscribers and the budgets. The second class misses ``hub``.
 3. `ForbiddenCopies` compares them with ``never``. The first class reaches ``cloud``.
 
-Steps 2 and 3 add their violations to a `DeliveryVerdict`, and let the solver confirm their results. Other modules turn
-that verdict into findings.
-
-`check_requirements` does this for each requirement in turn. For long lists, `batches` shares them among workers.
+Steps 2 and 3 add their violations to a `DeliveryVerdict`, and let the solver confirm their results.
+`momlint.rules.bridged.deliveries.requirements` turns that verdict into findings. `check_in_batches` shares a long list
+of requirements among workers, and `combined` joins the verdicts for several picks of addresses.
 
 A loop that adds a prefix on each pass creates endless names, so the search stops there. *Saturation* then decides the
 rest, as it does if there are too many classes. It treats the levels of a topic as a stack, and computes reachability
@@ -79,252 +72,6 @@ __all__ = ["DeliveryQuery", "DeliveryVerdict", "Judge", "Lost", "Trip", "check_r
 Connected: TypeAlias = Callable[[str, int], int]
 
 
-@dataclass
-class _HoldingRun:
-    """The number of some consecutive requirements that hold, with their routes and their queries."""
-
-    length: int = 0
-    routes: int = 0
-    disconnected: int = 0
-    queries: Queries = field(default_factory=Queries)
-
-
-def check_in_batches(judge: Judge, spread: BlockSpread | None, into: DeliveryVerdict | None = None) -> DeliveryVerdict:
-    """Check all requirements of a judge, and return their verdict. Raises `TooLarge` or `ReplayError`.
-
-    `into` is an empty verdict to fill, so that the caller keeps the violations that were found before a time limit.
-    """
-    query, cross_check = judge.query, judge.cross_check
-    verdict = into or DeliveryVerdict(query.demanded)
-    verdict.net = query.demanded
-    engines = None if cross_check is None else cross_check.engines
-    task = partial(_holding_runs, query, engines, judge.limits)
-    for positions, runs in in_blocks(query.net, task, len(query.requirements), spread):
-        position = positions.start
-        while position < positions.stop:
-            if runs is not None and position in runs:
-                run = runs[position]
-                verdict.routes += run.routes
-                verdict.disconnected += run.disconnected
-                if cross_check is not None:
-                    cross_check.queries.add(run.queries)
-                position += run.length
-            else:
-                judge.add(query.requirements[position], verdict)
-                position += 1
-    return verdict
-
-
-def _holding_runs(
-    query: DeliveryQuery, engines: Engines | None, limits: RequirementLimits, positions: range
-) -> dict[int, _HoldingRun]:
-    """Check a block of requirements on a worker. Return the runs of those that hold, by their first positions."""
-    cross_check = None if engines is None else CrossCheck(engines, Queries())
-    judge = Judge(query, cross_check, limits=limits.copy())
-    runs: dict[int, _HoldingRun] = {}
-    start = positions.start
-    for position in positions:
-        queries = Queries()
-        if cross_check is not None:
-            cross_check.queries = queries
-        verdict = _verdict_if_holding(judge, query.requirements[position])
-        if verdict is None:
-            start = position + 1
-            continue
-        run = runs.setdefault(start, _HoldingRun())
-        run.length += 1
-        run.routes += verdict.routes
-        run.disconnected += verdict.disconnected
-        run.queries.add(queries)
-    return runs
-
-
-def _verdict_if_holding(judge: Judge, requirement: Requirement) -> DeliveryVerdict | None:
-    """Check a requirement on a worker. Return its verdict if it holds, or None if the caller must check it."""
-    if judge.query.with_filters and requirement.forbids:
-        # The solver reads a limited number of filters for ``never``, so its share depends on the earlier blocks.
-        return None
-    verdict = DeliveryVerdict(judge.query.demanded)
-    try:
-        judge.add(requirement, verdict)
-    except (TooLarge, ReplayError):
-        return None  # The caller gets the same error, and reports it.
-    if verdict.violated or requirement.topic.name in judge.limits.overdue:
-        return None
-    return verdict
-
-
-class Arrival(IntEnum):
-    """Whether a message reaches a broker under no, some or all choices of links."""
-
-    NEVER = 0
-    POSSIBLE = 1
-    CERTAIN = 2
-
-
-def combined(ways: Ways, verdicts: Sequence[tuple[Way, DeliveryVerdict]]) -> DeliveryVerdict:
-    """Merge the verdicts under several picks of addresses into the first. A route is violated if any pick breaks it."""
-    first = verdicts[0][1]
-    others = [verdict for _, verdict in verdicts[1:]]
-    if not others:
-        return first
-    details: dict[tuple[str, object], list[DetailedRoutes]] = {}
-    for verdict in (first, *others):
-        for key, described in verdict.details.items():
-            details.setdefault(key, []).extend(described)
-    return replace(
-        first,
-        details=details,
-        undelivered=_union(verdict.undelivered for verdict in (first, *others)),
-        cut_beyond=_union(verdict.cut_beyond for verdict in (first, *others)),
-        too_far=_union(verdict.too_far for verdict in (first, *others)),
-        too_slow=_union(verdict.too_slow for verdict in (first, *others)),
-        slowest=_slowest([first, *others]),
-        leaked=_union(verdict.leaked for verdict in (first, *others)),
-        stopped={key: client for verdict in (*others, first) for key, client in verdict.stopped.items()},
-        lost=[*_losses(ways, verdicts)],
-        late=[*first.late, *_new_delays(first, others)],
-        forbidden=[
-            *first.forbidden,
-            *(trip._replace(net=verdict.net) for verdict in others for trip in verdict.forbidden),
-        ],
-    )
-
-
-def _union(routes: Iterable[Mapping[Key, int]]) -> dict[Key, int]:
-    union: dict[Key, int] = {}
-    for publishers_of in routes:
-        for key, publishers in publishers_of.items():
-            union[key] = union.get(key, 0) | publishers
-    return union
-
-
-def _new_delays(first: DeliveryVerdict, others: Sequence[DeliveryVerdict]) -> Iterator[Trip]:
-    """Yield one late copy for each requirement that the first verdict has none for."""
-    shown = {trip.requirement.topic.name for trip in first.late}
-    for verdict in others:
-        for trip in verdict.late:
-            if trip.requirement.topic.name not in shown:
-                shown.add(trip.requirement.topic.name)
-                yield trip._replace(net=verdict.net)
-
-
-def _slowest(verdicts: Sequence[DeliveryVerdict]) -> dict[str, Trip]:
-    """Return the slowest copy of each requirement that exceeds its latency budget in some verdict."""
-    slowest: dict[str, Trip] = {}
-    times: dict[str, Time] = {}
-    for verdict in verdicts:
-        for key, trip in verdict.slowest.items():
-            time = path_time(verdict.net, trip.source, (verdict.net.arcs[step.arc] for step in trip.path))
-            if time > times.get(key, 0):
-                slowest[key], times[key] = trip._replace(net=verdict.net), time
-    return slowest
-
-
-def _losses(ways: Ways, verdicts: Sequence[tuple[Way, DeliveryVerdict]]) -> Iterator[Lost]:
-    """Yield the losses that all ways share, and the losses of only some ways with the choice to blame."""
-    # For each requirement and subscriber, the bit set of publishers whose loss is already blamed on a choice.
-    blamed: dict[object, int] = {}
-    for number, (way, verdict) in enumerate(verdicts):
-        for loss in verdict.lost:
-            key = loss.requirement.topic.name, loss.subscriber
-            always = reduce(and_, (other.undelivered.get(key, 0) for _, other in verdicts))
-            if number == 0 and loss.publishers & always:
-                yield loss._replace(publishers=loss.publishers & always)
-            if publishers := loss.publishers & ~always & ~blamed.get(key, 0):
-                blamed[key] = blamed.get(key, 0) | publishers
-                source = next(members_of(publishers))
-                working = (picks for picks, other in verdicts if not other.undelivered.get(key, 0) >> source & 1)
-                diversion = _blame(
-                    ways,
-                    failing=way,
-                    working=working,
-                    source=source,
-                    target=loss.subscriber.broker,
-                    place=loss.subscriber.place,
-                )
-                yield loss._replace(publishers=publishers, diversion=diversion)
-
-
-def _blame(ways: Ways, failing: Way, working: Iterable[Way], source: int, target: int, place: Place) -> Diversion:
-    """Return a choice in which a way that loses a message differs from the nearest way that delivers it."""
-    differences = [
-        [name for name in sorted({*failing, *way}) if failing.get(name, 0) != way.get(name, 0)] for way in working
-    ]
-    relevant = ways.dependence.between(source, target) if source >= 0 else set()
-    narrowed = [[name for name in names if name in relevant] or names for names in differences]
-    return located(ways.choices[min(narrowed, key=len)[0]].cause, place)
-
-
-def arriving_scenario(
-    scenario: Scenario, source: int, target: int, arrival: Callable[[BridgedNetwork], Arrival]
-) -> tuple[Scenario, Diversion | None]:
-    """Return a scenario with the picks under which a message is most certain to arrive. Raises `TooLarge`.
-
-    Also return the choice that may keep the message away, if it fares worse under other picks.
-    """
-    ways = Ways(scenario.normal)
-    others = ways.covering([TrafficEnds([source], [target], None, merges_topics=True)])
-    if not others:
-        return scenario, None
-    results = [(way, arrival(replace(scenario, way=way).working)) for way in ({}, *others)]
-    best = max(result for _, result in results)
-    working = [way for way, result in results if result == best]
-    failing = [way for way, result in results if result < best]
-    if not failing:
-        return scenario, None
-    place = scenario.normal.topology.brokers[source].place
-    diversion = _blame(ways, failing=failing[0], working=working, source=source, target=target, place=place)
-    return replace(scenario, way=working[0]), diversion
-
-
-def missing_in_some_way(outcomes: Outcomes) -> list[UndeliveredMessage]:
-    """Return the messages that miss a subscription under some picks. Raises `TooLarge` or `ReplayError`."""
-    net, ways = outcomes.net, outcomes.ways
-    first = [*missing(outcomes)]
-    targets = {need.broker for need in net.wanted if not (need.required or need.local)}
-    if not (ways.choices and targets and net.publishes_anything):
-        return first
-    by_way: list[tuple[Way, list[UndeliveredMessage]]] = [({}, first)]
-    other_ways = (
-        ways.every()
-        if ways.are_few
-        else ways.covering([TrafficEnds(outcomes.origins, targets, None, merges_topics=True)])
-    )
-    for way in other_ways:
-        after = outcomes.of(Scenario(net, (), way=way).working)
-        after.find_faults()
-        if not after.finished:
-            raise TooLarge
-        by_way.append((way, [*missing(after)]))
-    keys = [{*map(_route, messages)} for _, messages in by_way]
-    always = set.intersection(*keys)
-    result = [message for message in first if _route(message) in always]
-    blamed = {*always}
-    for way, messages in by_way:
-        for message in messages:
-            if (route := _route(message)) not in blamed and message.source >= 0:
-                blamed.add(route)
-                working = (picks for (picks, _), lost in zip(by_way, keys, strict=True) if route not in lost)
-                diversion = _blame(
-                    ways,
-                    failing=way,
-                    working=working,
-                    source=message.source,
-                    target=message.need.broker,
-                    place=message.need.place,
-                )
-                result.append(replace(message, changes=None, diversion=diversion))
-    # A message without a known publisher keeps its plain finding, because no choice can be blamed.
-    unnamed = {_route(message): message for _, messages in by_way for message in messages if message.source < 0}
-    return [*result, *(message for route, message in unnamed.items() if route not in blamed)]
-
-
-def _route(message: UndeliveredMessage) -> tuple[object, ...]:
-    """Return a key for the subscription of a message, which is the same in every way."""
-    return message.need.place, message.need.broker
-
-
 def check_requirements(
     net: BridgedNetwork,
     cross_check: CrossCheck | None = None,
@@ -372,13 +119,6 @@ class DeliveryQuery(NamedTuple):
         # A client that may connect to any of several brokers must be served at each of them.
         at_every_pick = [requirement.with_picks() for requirement in served]
         return cls(net, with_demand(net, demanding), at_every_pick)
-
-
-def _after_takeover(requirements: Sequence[Requirement], moved: Moves) -> Sequence[Requirement]:
-    """Return the requirements with the clients of each failed broker at its failover target."""
-    if not moved:
-        return requirements
-    return [requirement.moved(moved) for requirement in requirements]
 
 
 class Judge:
@@ -575,3 +315,265 @@ class _ClientRoutes:
         check = _Check(routes.requirement, verdict, self._cross_check, self._share, connected)
         check.run(self._follower, self._follower)
         return routes, verdict
+
+
+def _after_takeover(requirements: Sequence[Requirement], moved: Moves) -> Sequence[Requirement]:
+    """Return the requirements with the clients of each failed broker at its failover target."""
+    if not moved:
+        return requirements
+    return [requirement.moved(moved) for requirement in requirements]
+
+
+@dataclass
+class _HoldingRun:
+    """The number of some consecutive requirements that hold, with their routes and their queries."""
+
+    length: int = 0
+    routes: int = 0
+    disconnected: int = 0
+    queries: Queries = field(default_factory=Queries)
+
+
+def check_in_batches(judge: Judge, spread: BlockSpread | None, into: DeliveryVerdict | None = None) -> DeliveryVerdict:
+    """Check all requirements of a judge, and return their verdict. Raises `TooLarge` or `ReplayError`.
+
+    The result is that of `Judge.check_all`. Most requirements hold, and add only counts to the verdict. So a worker
+    returns the *runs* of consecutive requirements that hold. Suppose that it gets the requirements 0 to 9, of which 4
+    fails. It returns a run of four at position 0, and a run of five at position 5. This process then checks only number
+    4 again, for the examples of its finding.
+
+    `into` is an empty verdict to fill, so that the caller keeps the violations that were found before a time limit.
+    """
+    query, cross_check = judge.query, judge.cross_check
+    verdict = into or DeliveryVerdict(query.demanded)
+    verdict.net = query.demanded
+    engines = None if cross_check is None else cross_check.engines
+    task = partial(_holding_runs, query, engines, judge.limits)
+    for positions, runs in in_blocks(query.net, task, len(query.requirements), spread):
+        position = positions.start
+        while position < positions.stop:
+            if runs is not None and position in runs:
+                run = runs[position]
+                verdict.routes += run.routes
+                verdict.disconnected += run.disconnected
+                if cross_check is not None:
+                    cross_check.queries.add(run.queries)
+                position += run.length
+            else:
+                judge.add(query.requirements[position], verdict)
+                position += 1
+    return verdict
+
+
+def _holding_runs(
+    query: DeliveryQuery, engines: Engines | None, limits: RequirementLimits, positions: range
+) -> dict[int, _HoldingRun]:
+    """Check a block of requirements on a worker. Return the runs of those that hold, by their first positions."""
+    cross_check = None if engines is None else CrossCheck(engines, Queries())
+    judge = Judge(query, cross_check, limits=limits.copy())
+    runs: dict[int, _HoldingRun] = {}
+    start = positions.start
+    for position in positions:
+        queries = Queries()
+        if cross_check is not None:
+            cross_check.queries = queries
+        verdict = _verdict_if_holding(judge, query.requirements[position])
+        if verdict is None:
+            start = position + 1
+            continue
+        run = runs.setdefault(start, _HoldingRun())
+        run.length += 1
+        run.routes += verdict.routes
+        run.disconnected += verdict.disconnected
+        run.queries.add(queries)
+    return runs
+
+
+def _verdict_if_holding(judge: Judge, requirement: Requirement) -> DeliveryVerdict | None:
+    """Check a requirement on a worker. Return its verdict if it holds, or None if the caller must check it."""
+    if judge.query.with_filters and requirement.forbids:
+        # The solver reads a limited number of filters for ``never``, so its share depends on the earlier blocks.
+        return None
+    verdict = DeliveryVerdict(judge.query.demanded)
+    try:
+        judge.add(requirement, verdict)
+    except (TooLarge, ReplayError):
+        return None  # The caller gets the same error, and reports it.
+    if verdict.violated or requirement.topic.name in judge.limits.overdue:
+        return None
+    return verdict
+
+
+class Arrival(IntEnum):
+    """Whether a message reaches a broker under no, some or all choices of links."""
+
+    NEVER = 0
+    POSSIBLE = 1
+    CERTAIN = 2
+
+
+def combined(ways: Ways, verdicts: Sequence[tuple[Way, DeliveryVerdict]]) -> DeliveryVerdict:
+    """Merge the verdicts under several picks of addresses into the first. A route is violated if any pick breaks it.
+
+    Some link addresses may lead to any of several brokers. A way gives each such choice a pick. If only some ways lose
+    a message, the finding blames a choice in which they differ from a way that delivers it.
+    """
+    first = verdicts[0][1]
+    others = [verdict for _, verdict in verdicts[1:]]
+    if not others:
+        return first
+    details: dict[tuple[str, object], list[DetailedRoutes]] = {}
+    for verdict in (first, *others):
+        for key, described in verdict.details.items():
+            details.setdefault(key, []).extend(described)
+    return replace(
+        first,
+        details=details,
+        undelivered=_union(verdict.undelivered for verdict in (first, *others)),
+        cut_beyond=_union(verdict.cut_beyond for verdict in (first, *others)),
+        too_far=_union(verdict.too_far for verdict in (first, *others)),
+        too_slow=_union(verdict.too_slow for verdict in (first, *others)),
+        slowest=_slowest([first, *others]),
+        leaked=_union(verdict.leaked for verdict in (first, *others)),
+        stopped={key: client for verdict in (*others, first) for key, client in verdict.stopped.items()},
+        lost=[*_losses(ways, verdicts)],
+        late=[*first.late, *_new_delays(first, others)],
+        forbidden=[
+            *first.forbidden,
+            *(trip._replace(net=verdict.net) for verdict in others for trip in verdict.forbidden),
+        ],
+    )
+
+
+def _union(routes: Iterable[Mapping[Key, int]]) -> dict[Key, int]:
+    union: dict[Key, int] = {}
+    for publishers_of in routes:
+        for key, publishers in publishers_of.items():
+            union[key] = union.get(key, 0) | publishers
+    return union
+
+
+def _new_delays(first: DeliveryVerdict, others: Sequence[DeliveryVerdict]) -> Iterator[Trip]:
+    """Yield one late copy for each requirement that the first verdict has none for."""
+    shown = {trip.requirement.topic.name for trip in first.late}
+    for verdict in others:
+        for trip in verdict.late:
+            if trip.requirement.topic.name not in shown:
+                shown.add(trip.requirement.topic.name)
+                yield trip._replace(net=verdict.net)
+
+
+def _slowest(verdicts: Sequence[DeliveryVerdict]) -> dict[str, Trip]:
+    """Return the slowest copy of each requirement that exceeds its latency budget in some verdict."""
+    slowest: dict[str, Trip] = {}
+    times: dict[str, Time] = {}
+    for verdict in verdicts:
+        for key, trip in verdict.slowest.items():
+            time = path_time(verdict.net, trip.source, (verdict.net.arcs[step.arc] for step in trip.path))
+            if time > times.get(key, 0):
+                slowest[key], times[key] = trip._replace(net=verdict.net), time
+    return slowest
+
+
+def _losses(ways: Ways, verdicts: Sequence[tuple[Way, DeliveryVerdict]]) -> Iterator[Lost]:
+    """Yield the losses that all ways share, and the losses of only some ways with the choice to blame."""
+    # For each requirement and subscriber, the bit set of publishers whose loss is already blamed on a choice.
+    blamed: dict[object, int] = {}
+    for number, (way, verdict) in enumerate(verdicts):
+        for loss in verdict.lost:
+            key = loss.requirement.topic.name, loss.subscriber
+            always = reduce(and_, (other.undelivered.get(key, 0) for _, other in verdicts))
+            if number == 0 and loss.publishers & always:
+                yield loss._replace(publishers=loss.publishers & always)
+            if publishers := loss.publishers & ~always & ~blamed.get(key, 0):
+                blamed[key] = blamed.get(key, 0) | publishers
+                source = next(members_of(publishers))
+                working = (picks for picks, other in verdicts if not other.undelivered.get(key, 0) >> source & 1)
+                diversion = _blame(
+                    ways,
+                    failing=way,
+                    working=working,
+                    source=source,
+                    target=loss.subscriber.broker,
+                    place=loss.subscriber.place,
+                )
+                yield loss._replace(publishers=publishers, diversion=diversion)
+
+
+def _blame(ways: Ways, failing: Way, working: Iterable[Way], source: int, target: int, place: Place) -> Diversion:
+    """Return a choice in which a way that loses a message differs from the nearest way that delivers it."""
+    differences = [
+        [name for name in sorted({*failing, *way}) if failing.get(name, 0) != way.get(name, 0)] for way in working
+    ]
+    relevant = ways.dependence.between(source, target) if source >= 0 else set()
+    narrowed = [[name for name in names if name in relevant] or names for names in differences]
+    return located(ways.choices[min(narrowed, key=len)[0]].cause, place)
+
+
+def arriving_scenario(
+    scenario: Scenario, source: int, target: int, arrival: Callable[[BridgedNetwork], Arrival]
+) -> tuple[Scenario, Diversion | None]:
+    """Return a scenario with the picks under which a message is most certain to arrive. Raises `TooLarge`.
+
+    Also return the choice that may keep the message away, if it fares worse under other picks.
+    """
+    ways = Ways(scenario.normal)
+    others = ways.covering([TrafficEnds([source], [target], None, merges_topics=True)])
+    if not others:
+        return scenario, None
+    results = [(way, arrival(replace(scenario, way=way).working)) for way in ({}, *others)]
+    best = max(result for _, result in results)
+    working = [way for way, result in results if result == best]
+    failing = [way for way, result in results if result < best]
+    if not failing:
+        return scenario, None
+    place = scenario.normal.topology.brokers[source].place
+    diversion = _blame(ways, failing=failing[0], working=working, source=source, target=target, place=place)
+    return replace(scenario, way=working[0]), diversion
+
+
+def missing_in_some_way(outcomes: Outcomes) -> list[UndeliveredMessage]:
+    """Return the messages that miss a subscription under some picks. Raises `TooLarge` or `ReplayError`."""
+    net, ways = outcomes.net, outcomes.ways
+    first = [*missing(outcomes)]
+    targets = {need.broker for need in net.wanted if not (need.required or need.local)}
+    if not (ways.choices and targets and net.publishes_anything):
+        return first
+    by_way: list[tuple[Way, list[UndeliveredMessage]]] = [({}, first)]
+    other_ways = (
+        ways.every()
+        if ways.are_few
+        else ways.covering([TrafficEnds(outcomes.origins, targets, None, merges_topics=True)])
+    )
+    for way in other_ways:
+        after = outcomes.of(Scenario(net, (), way=way).working)
+        after.find_faults()
+        if not after.finished:
+            raise TooLarge
+        by_way.append((way, [*missing(after)]))
+    keys = [{*map(_route, messages)} for _, messages in by_way]
+    always = set.intersection(*keys)
+    result = [message for message in first if _route(message) in always]
+    blamed = {*always}
+    for way, messages in by_way:
+        for message in messages:
+            if (route := _route(message)) not in blamed and message.source >= 0:
+                blamed.add(route)
+                working = (picks for (picks, _), lost in zip(by_way, keys, strict=True) if route not in lost)
+                diversion = _blame(
+                    ways,
+                    failing=way,
+                    working=working,
+                    source=message.source,
+                    target=message.need.broker,
+                    place=message.need.place,
+                )
+                result.append(replace(message, changes=None, diversion=diversion))
+    # A message without a known publisher keeps its plain finding, because no choice can be blamed.
+    unnamed = {_route(message): message for _, messages in by_way for message in messages if message.source < 0}
+    return [*result, *(message for route, message in unnamed.items() if route not in blamed)]
+
+
+def _route(message: UndeliveredMessage) -> tuple[object, ...]:
+    """Return a key for the subscription of a message, which is the same in every way."""
+    return message.need.place, message.need.broker

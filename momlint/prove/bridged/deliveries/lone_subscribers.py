@@ -1,3 +1,11 @@
+"""Checks that each required subscriber gets its messages while no other one is connected.
+
+The delivery check lets all subscribers create demand together. In the chain ``a → b → c``, in which a subscription
+travels over one link, a subscriber at ``b`` then draws the messages that ``c`` needs. Without it, ``c`` gets nothing.
+
+A *static* link forwards without a subscriber. The links before it see its subscription one link away.
+"""
+
 from __future__ import annotations
 
 from collections import defaultdict

@@ -3,7 +3,7 @@
 With the links ``a → b → c`` and ``never: [c]``, the search lists the copies at ``b`` and ``c``, each with its
 publishers. The copy at ``c`` is a violation. One possible copy suffices, whereas a delivery must be certain.
 
-Follows one topic through the filters of the links, to find the names that it has at another broker.
+`ForbiddenCopies` judges the copies that links forward, and `leaking_streams` those that a JetStream stream delivers.
 """
 
 from __future__ import annotations

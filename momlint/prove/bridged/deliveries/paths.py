@@ -1,12 +1,7 @@
-"""Lists the paths on which the messages of each requirement arrive, for a certificate.
+"""Finds the paths and arcs over which required messages arrive, in normal operation and after a failure.
 
-Finds the routes of a deployment that need a JetStream stream in a cluster whose loss ``unprotected`` accepts.
-
-With ``placement: xr``, the route from ``us`` to ``eu`` passes a stream in ``xr``. If ``xr`` is unprotected, that route
-need not deliver while ``xr`` is down, or while a tolerated failure cuts it off. Links must still join ``us`` to ``eu``.
-`momlint.prove.bridged.stores.streams` applies the same rule to a design alone.
-
-Finds the arcs over which required messages may reach their subscribers, in normal operation and after a failure.
+`delivering_paths` lists the paths for a certificate, and `delivering_arcs` finds every arc that a message may need.
+`LostStreams` finds the routes whose paths need a stream in an unprotected cluster.
 """
 
 from __future__ import annotations
@@ -118,7 +113,12 @@ def unprotected_holders(net: BridgedNetwork) -> list[int]:
 
 
 class LostStreams:
-    """The lost streams of one scenario. `sources` holds the set of brokers from which links lead to each broker."""
+    """The lost streams of one scenario. `sources` holds the set of brokers from which links lead to each broker.
+
+    With ``placement: xr``, the route from ``us`` to ``eu`` passes a stream in ``xr``. If ``xr`` is unprotected, that
+    route need not deliver while ``xr`` is down, or while a tolerated failure cuts it off. Links must still join ``us``
+    to ``eu``. `momlint.prove.bridged.stores.streams` applies the same rule to a design alone.
+    """
 
     def __init__(self, scenario: Scenario, sources: Mapping[int, int] | Sequence[int]) -> None:
         self._scenario = scenario

@@ -1,6 +1,6 @@
 """Judges whether the routes of one requirement deliver, and whether they meet its budgets.
 
-For each topic class and subscriber, the judgement compares four sets of publishers. Suppose that ``max_hops`` is 1:
+For each topic class and subscriber, `RequiredRoutes` compares four sets of publishers. Suppose that ``max_hops`` is 1:
 
     publisher   path to the subscriber                 required   possible   certain   within_hops   result
     a           one link                               yes        yes        yes       yes           delivers
@@ -8,24 +8,9 @@ For each topic class and subscriber, the judgement compares four sets of publish
     c           one of two links that compete for it   yes        yes        no        no            diverted
     d           none                                   yes        no         no        no            blocked
 
-Each set contains the next, so ``^`` is the difference.
-`number` is the position of a subscriber in its requirement.
-
-Finds the routes on which no single copy meets all budgets.
-
-For example, a plant reaches the cloud directly and through a network. If both links to the cloud are ``deduplicated``,
-the cloud may keep the copy with two hops, which exceeds ``max_hops: 1``. Stated latencies do not rule that out, because
-any copy can be delayed. With a latency budget, the copies that arrive in time must also include a short one.
-
-A subscriber is its position in the requirement.
-
-Finds the routes of one topic class that exceed ``max_latency_ms``, and lets the solver confirm the result.
-
-A subscriber is its position in the requirement.
-
-Lets the solver confirm the delivery results of a fleet, on a sample that is small enough for it.
-
-For example, of 1,000 twin shops the solver checks two. The verdict records that it relied on this reduction.
+Each set contains the next, so ``^`` is the difference. `long_copies` then finds the routes on which no single copy
+meets all budgets, and `SlowRoutes` those that exceed ``max_latency_ms``. `SolverShare` selects what the solver
+confirms. A subscriber is its position in the requirement, which the code calls `number`.
 """
 
 from __future__ import annotations
@@ -465,6 +450,11 @@ def long_copies(
 ) -> Iterator[tuple[int, int, Path]]:
     """Yield the publisher, the subscriber and the path of each of some `routes` whose copy has too many hops.
 
+    For example, a plant reaches the cloud directly and through a network. If both links to the cloud are
+    ``deduplicated``, the cloud may keep the copy with two hops, which exceeds ``max_hops: 1``. Stated latencies do not
+    rule that out, because any copy can be delayed. With a latency budget, the copies that arrive in time must also
+    include a short one.
+
     `routes` has the publishers of each subscriber. A route that is only too slow is left out. Raises `TooLarge`.
     """
     arrivals = followed.arrivals
@@ -584,7 +574,11 @@ class SlowRoutes:
 
 
 class SolverShare:
-    """Passes claims about one topology's requirements to the solver. It checks filters only `with_filters`."""
+    """Passes claims about one topology's requirements to the solver. It checks filters only `with_filters`.
+
+    The solver gets a sample of a fleet that is small enough for it. For example, of 1,000 twin shops it checks two. The
+    verdict records that it relied on this reduction.
+    """
 
     def __init__(self, net: BridgedNetwork, cross_check: CrossCheck | None, *, with_filters: bool = True) -> None:
         self._net, self._cross_check, self._leaves = net, cross_check, Leaves(net)

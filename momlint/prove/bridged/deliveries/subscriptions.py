@@ -1,16 +1,12 @@
 """Finds the subscriptions that receive no message at all, and the changes that would deliver one.
 
-If any broker may publish any topic, a subscription requires messages from at least one of them. Declared publications
-are requirements instead (see `delivery`).
+If any broker may publish any topic, a subscription requires messages from at least one of them. One topic that a
+neighbour forwards is then enough, so `LastHop` usually decides. Declared publications are requirements instead (see
+`momlint.prove.bridged.deliveries.judge`).
 
-Finds the subscriptions that get a message only under some choices at run time, if no publications are declared.
-
-At a fork, a broker gives each copy of a message to only one of several links. A message is diverted if some of those
-choices lead it to a subscription and others do not. The order of arrival over ``deduplicated`` links is a choice too.
-
-Checks delivery backwards from a subscription, in a topology where any broker may publish any topic.
-
-One topic that a neighbour forwards to the subscription is then enough, so the last hop usually decides.
+A subscription also fails if it gets a message only under some choices at run time. At a fork, a broker gives each copy
+to only one of several links. A message is `diverted` if some of those choices lead it to a subscription and others do
+not. The order of arrival over ``deduplicated`` links is a choice too.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
-"""Defines the records of violated requirements.
+"""Defines the records of violated requirements, which a `DeliveryVerdict` collects.
 
-Finds the client whose link loses a message, if a route from client to client fails.
+If a route from client to client fails, `stopped_clients` names the client whose link loses the message.
 """
 
 from __future__ import annotations

@@ -1,27 +1,15 @@
-"""Follows the topics of a requirement from all its publishers, and finds the names that satisfy each subscriber.
+"""Computes where and when the messages of one topic class arrive, for many publishing brokers at once.
 
-The *senders* of a topic class are the publishers that may forward it, or that have a local subscriber.
+In `Arrivals`, all origins share one graph of message states. Each state stores the set of origins whose messages reach
+it. A `Follower` computes that for each class of a requirement, and finds the names that satisfy each subscriber. The
+*senders* of a topic class are the publishers that may forward it, or that have a local subscriber.
 
-Searches for an order of arrival in which each copy that a subscriber gets has too many hops.
+`first_arrivals` finds when the earliest copy reaches each state, if every link takes its stated latency. For example,
+``a`` reaches ``c`` directly in 30 ms, and through ``b`` in 5 + 5 ms. The earliest copy takes 10 ms. If the links to
+``c`` are ``deduplicated``, only that copy travels on, although it has used one more hop. `LongPaths` searches for an
+order of arrival in which each copy that a subscriber gets has too many hops.
 
-A ``deduplicated`` receiver keeps its first copy. If copies arrive together, that may be any of them. So a path is
-*possible* if none of its copies reaches such a receiver later than the first. The search lists the possible paths that
-are too long, and replays the message with each of them winning its ties.
-
-Without a time limit, the search ignores latencies. All copies then arrive together, which covers every order.
-
-See `orders` for nodes and stations. A target is a numbered list of spots.
-
-Finds when the earliest copy of a message reaches each state, if every link takes its stated latency.
-
-For example, ``a`` reaches ``c`` directly in 30 ms, and through ``b`` in 5 + 5 ms. The earliest copy takes 10 ms. If the
-links to ``c`` are ``deduplicated``, only that copy travels on, although it has used one more hop.
-
-See `orders` for nodes and stations.
-
-Computes where the messages of one topic class arrive, for many publishing brokers at once.
-
-All origins share one graph of message states. Each state stores the set of origins whose messages reach it.
+`momlint.prove.bridged.graph.orders` defines nodes and stations. A target is a numbered list of spots.
 """
 
 from __future__ import annotations
@@ -338,7 +326,14 @@ class _Copy(NamedTuple):
 
 
 class LongPaths:
-    """The search for one message, which does not cross the `unpicked` arcs. Only copies within `time_limit` count."""
+    """The search for one message, which does not cross the `unpicked` arcs. Only copies within `time_limit` count.
+
+    A ``deduplicated`` receiver keeps its first copy. If copies arrive together, that may be any of them. So a path is
+    *possible* if none of its copies reaches such a receiver later than the first. The search lists the possible paths
+    that are too long, and replays the message with each of them winning its ties.
+
+    Without a time limit, the search ignores latencies. All copies then arrive together, which covers every order.
+    """
 
     def __init__(
         self, net: BridgedNetwork, orders: Orders, unpicked: Container[int], max_hops: int, time_limit: Time | None

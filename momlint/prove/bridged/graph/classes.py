@@ -1,22 +1,20 @@
-"""Follows topics by their first few levels only, to keep the number of message states small.
+"""Partitions the topics published at a broker into classes that every filter treats alike.
 
-The tolerance query (`smt_goals`) uses this when links add so many different prefixes that a topic gets too many names.
-Names that start alike then share one state. The result holds only the steps that every topic with a given prefix takes,
-so it can prove a delivery but cannot refute one.
+    brokers: [shop, hub]
+    links: [{from: shop, to: hub, topics: ["sales/eu/#"]}]
 
-Partitions the topics published at a broker into classes that every filter treats alike.
+    >>> forwarded = [topic_class for topic_class in Classes(net).of(0) if any(topic_class.steps.values())]
+    >>> [net.language.text(topic_class.example) for topic_class in forwarded]
+    ['sales/eu']
 
-A class starts as all published topics. When a filter matches only part of a class, that part becomes a new class. For
-example, a link with the filter ``sales/eu/#`` splits ``sales/#`` into ``sales/eu/#`` and the rest. `TopicClass.steps`
-records which arcs forward the class and how they rename it. The engines apply loop prevention to those steps.
+A class starts as all published topics. When a filter matches only part of a class, that part becomes a new class. Here,
+the link splits the topics of ``shop`` into ``sales/eu/#`` and the rest. `TopicClass.steps` records which arcs forward
+the class and how they rename it. The engines apply loop prevention to those steps.
 
-A *round* is one pass through a loop of links.
-
-Recognises a loop that adds or strips the same tokens in every round.
-
-The *match profile* of a topic holds, for each filter, the automaton positions from which the filter accepts that topic.
-Links rewrite only the start of a topic. Filters therefore treat two topics with the same profile alike, whatever is
-prepended to them. A round that changes a topic but keeps its profile can repeat any number of times.
+A *round* is one pass through a loop of links. Some loops add or strip the same tokens in every round. The *match
+profile* of a topic holds, for each filter, the automaton positions from which the filter accepts that topic. Links
+rewrite only the start of a topic. Filters therefore treat two topics with the same profile alike, whatever is prepended
+to them. A round that changes a topic but keeps its profile can repeat any number of times.
 """
 
 from __future__ import annotations
@@ -64,50 +62,6 @@ __all__ = ["MAX_CLASSES", "Classes", "NarrowingSet", "Rewritten", "Step", "Subsc
 MatchProfile: TypeAlias = tuple[frozenset[int], ...]
 
 
-def certain_steps(
-    net: BridgedNetwork, scope: FilterIndex, starts: Iterable[tuple[int, Tokens]], width: int
-) -> TopicClass:
-    """Return the steps that every topic with some prefixes takes from some brokers.
-
-    The topic of a spot is `Rewritten.fixed` for a prefix of at most `width` tokens.
-    """
-    steps: dict[BrokerTopic, tuple[Step, ...]] = {}
-    waiting = [*starts]
-    for broker, prefix in waiting:
-        if (broker, Rewritten.fixed(prefix)) in steps:
-            continue
-        passed = []
-        for number in scope.arcs(broker, prefix):
-            arc = net.arcs[number]
-            filters = scope.filters(number, prefix)
-            first = next((index for index in filters if overlap(prefix, prefix_of(arc.entries[index].pattern))), None)
-            if first is not None and not arc.entries[first].deny and covers(arc.entries[first].pattern, prefix):
-                after = _renamed(arc.entries[first], prefix)[:width]
-                passed.append(Step(number, first, Rewritten.fixed(after)))
-                waiting.append((arc.head, after))
-        steps[broker, Rewritten.fixed(prefix)] = tuple(passed)
-    return TopicClass(-1, NarrowingSet(()), (), steps)
-
-
-def covers(pattern: Pattern | None, prefix: Tokens) -> bool:
-    """Return True if a filter plainly matches every topic with a prefix."""
-    if pattern is None:
-        return True
-    literal = prefix_of(pattern)
-    return is_subtree(pattern) and prefix[: len(literal)] == literal
-
-
-def _renamed(entry: ArcFilter, prefix: Tokens) -> Tokens:
-    """Return a prefix that all the topics with `prefix` have after a filter has remapped them."""
-    if entry.whole:
-        return entry.add
-    if not entry.strip or not overlap(prefix, entry.strip):
-        return (*entry.add, *prefix)
-    # The filter strips nothing from a topic that would become empty.
-    rest = prefix[len(entry.strip) :]
-    return entry.add if rest == ("",) else (*entry.add, *rest)
-
-
 class TooManyRounds(TooLarge):
     """A loop that renames topics creates too many classes or names."""
 
@@ -120,17 +74,6 @@ class _Limits(NamedTuple):
     classes: int
     looped_classes: int
     looped_names: int
-
-
-def published_topics(publications: Iterable[Need]) -> Iterator[Constrained]:
-    """Yield the topics of each publication, without those of earlier ones."""
-    left = NarrowingSet(())
-    for need in publications:
-        if need.pattern is None:
-            yield left.rest()
-        else:
-            yield left.part(whole(need.pattern))
-            left.exclude(whole(need.pattern))
 
 
 class Classes:
@@ -567,6 +510,65 @@ class Classes:
         for need in self.subscriptions(topic_class, broker, topic):
             if self._matches(topic_class, topic, need.pattern) and self.merges:
                 return  # One subscription is enough to create demand.
+
+
+def published_topics(publications: Iterable[Need]) -> Iterator[Constrained]:
+    """Yield the topics of each publication, without those of earlier ones."""
+    left = NarrowingSet(())
+    for need in publications:
+        if need.pattern is None:
+            yield left.rest()
+        else:
+            yield left.part(whole(need.pattern))
+            left.exclude(whole(need.pattern))
+
+
+def certain_steps(
+    net: BridgedNetwork, scope: FilterIndex, starts: Iterable[tuple[int, Tokens]], width: int
+) -> TopicClass:
+    """Return the steps that every topic with some prefixes takes from some brokers.
+
+    The tolerance query uses this when links add so many different prefixes that a topic gets too many names. It follows
+    topics by their first few levels only, so names that start alike share one state. The result holds only the steps
+    that every topic with a given prefix takes, so it can prove a delivery but cannot refute one.
+
+    The topic of a spot is `Rewritten.fixed` for a prefix of at most `width` tokens.
+    """
+    steps: dict[BrokerTopic, tuple[Step, ...]] = {}
+    waiting = [*starts]
+    for broker, prefix in waiting:
+        if (broker, Rewritten.fixed(prefix)) in steps:
+            continue
+        passed = []
+        for number in scope.arcs(broker, prefix):
+            arc = net.arcs[number]
+            filters = scope.filters(number, prefix)
+            first = next((index for index in filters if overlap(prefix, prefix_of(arc.entries[index].pattern))), None)
+            if first is not None and not arc.entries[first].deny and covers(arc.entries[first].pattern, prefix):
+                after = _renamed(arc.entries[first], prefix)[:width]
+                passed.append(Step(number, first, Rewritten.fixed(after)))
+                waiting.append((arc.head, after))
+        steps[broker, Rewritten.fixed(prefix)] = tuple(passed)
+    return TopicClass(-1, NarrowingSet(()), (), steps)
+
+
+def covers(pattern: Pattern | None, prefix: Tokens) -> bool:
+    """Return True if a filter plainly matches every topic with a prefix."""
+    if pattern is None:
+        return True
+    literal = prefix_of(pattern)
+    return is_subtree(pattern) and prefix[: len(literal)] == literal
+
+
+def _renamed(entry: ArcFilter, prefix: Tokens) -> Tokens:
+    """Return a prefix that all the topics with `prefix` have after a filter has remapped them."""
+    if entry.whole:
+        return entry.add
+    if not entry.strip or not overlap(prefix, entry.strip):
+        return (*entry.add, *prefix)
+    # The filter strips nothing from a topic that would become empty.
+    rest = prefix[len(entry.strip) :]
+    return entry.add if rest == ("",) else (*entry.add, *rest)
 
 
 def _by_prefix(prefix: Tokens, pattern: Pattern) -> bool | None:

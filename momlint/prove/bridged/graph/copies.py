@@ -1,22 +1,19 @@
-"""The graph engine: finds where the messages of a topic class arrive and whether they loop.
+"""Counts the copies of a message at each broker, and finds its loops. This is the core of the graph engine.
+
+    brokers: [a, b, c]
+    links: [{from: a, to: b}, {from: b, to: c}, {from: a, to: c}]
+
+    >>> outcome = compute_outcome(net, topic_class)  # The class holds all topics of `a`.
+    >>> sorted((net.names[broker], copies) for (broker, _), copies in outcome.arrivals.items())
+    [('b', 1), ('c', 2)]
+    >>> outcome.cycles
+    []
 
 It searches states of (broker, topic, hops, visited set, connection). The state includes all loop prevention, so the
 result is exact: a cycle of states is a message loop.
 
 The exception is a ``deduplicated`` link, whose receiver remembers the messages that it has seen. The states ignore that
-memory, and `orders` adds it. They ignore choices too, and `rivals` corrects the counts.
-
-Counts the copies of a message that can exist together.
-
-A broker gives a copy to only one alternative of a run-time choice. Copies on different alternatives are *rivals*: they
-exclude each other, so they are not duplicates. Arrivals and loops need only one path, so no choice affects them.
-
-Counts the copies of a message at each spot, and finds its loops.
-
-With ``deduplicated`` links, both depend on the order of arrival (see `orders`). A *root* is the published message, a
-copy that a broker accepts from such a link, or a pick (see `nodes`). Every other copy follows a root over plain links,
-whatever the order is. So a spot gets two copies only if one root has two plain paths to it, or if some order accepts
-two roots that have one.
+memory, and `WorstOrders` adds it. They ignore choices too, and `without_rivals` corrects the counts.
 """
 
 from __future__ import annotations
@@ -450,6 +447,11 @@ def _path_order(path: Path) -> tuple[int, list[int]]:
 
 class WorstOrders:
     """Fills `counts` with each arrival, duplicate and loop that some order has. Methods raise `TooLarge`.
+
+    With ``deduplicated`` links, the copies and loops depend on the order of arrival (see `Orders`). A *root* is the
+    published message, a copy that a broker accepts from such a link, or a pick. Every other copy follows a root over
+    plain links, whatever the order is. So a spot gets two copies only if one root has two plain paths to it, or if some
+    order accepts two roots that have one.
 
     A count is that of one order. If it is two or more, another order may have a higher one. With `only`, the
     counts of all other spots may be too low.

@@ -1,16 +1,10 @@
 """Computes which subscriptions the declared publications reach, with one state graph per topic class.
 
-The findings about unused filters, unheard publications and single points of failure read this. It proves no delivery.
-
-The *senders* of a class are the origins that forward it or subscribe to it.
+The findings about unused filters, unreceived publications and single points of failure read this. It proves no
+delivery. The *senders* of a class are the origins that forward it or subscribe to it.
 
 The search splits the topics of each publication off its first class. Workers can follow those sets of topics
-independently, and the caller joins their results in order.
-
-Moves the rest of a long loop over topics to workers, in consecutive blocks.
-
-The loop starts in this process, and its speed predicts the rest. A worker gets a *task*, which returns the results for
-a range of positions and needs no other block. The caller uses those results in order, so its report stays the same.
+independently, and the caller joins their results in order. `in_blocks` shares any long loop over topics in that way.
 """
 
 from __future__ import annotations
@@ -260,7 +254,12 @@ class BlockSpread(Protocol):
 def in_blocks(
     net: BridgedNetwork, task: Callable[[range], R], count: int, spread: BlockSpread | None
 ) -> Iterator[tuple[range, R | None]]:
-    """Yield ranges that cover `count` positions, each with the result of a worker. The caller handles the others."""
+    """Yield ranges that cover `count` positions, each with the result of a worker. The caller handles the others.
+
+    The loop starts in this process, and its speed predicts the rest. A worker gets a *task*, which returns the results
+    for a range of positions and needs no other block. The caller uses those results in order, so its report stays the
+    same.
+    """
     started = time.process_time()
     earlier_seconds = 0.0
     for position in counting_in_step("topic", range(count)):

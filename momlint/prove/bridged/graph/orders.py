@@ -4,30 +4,15 @@ A broker accepts every copy from a plain link. It accepts a copy from a deduplic
 example, ``c`` has a deduplicated link from ``a`` and a plain link from ``b``. It accepts two copies if the one from
 ``a`` comes first, and otherwise one.
 
-A *station* is a broker's record of one message under one topic. A link that ``forgets`` sends a new message, which has
-its own stations. The picks of one copy in one group have a station too (see `nodes`).
+- A *node* is a copy that would exist if no broker dropped any. In `nodes_from`, it takes every link of a choice.
+- A *station* is a broker's record of one message under one topic. A link that ``forgets`` sends a new message, which
+  has its own stations.
+- `with_picks` turns each choice into a race. The copy goes to one *pick* node for each alternative. Those share a
+  station, so only the first is accepted. The search of orders then covers the picks too.
 
-Each search tries one order. If that fails, it takes a dropped copy and tries two cases: the copy comes first at its
-station, or it is never accepted. It abandons a case that would fail even if all the undecided copies were accepted.
-
-Builds the graph of the copies of one message, in which `orders` searches.
-
-A *node* is a copy that would exist if no broker dropped any. In `nodes_from`, it takes every link of a choice.
-
-`with_picks` turns each choice into a race. The copy goes to one *pick* node for each alternative, and only the first of
-those is accepted. The search of orders then covers the picks too.
-
-Finds the cycles and strongly connected components of a graph of message states (see `states`).
-
-A state includes all loop prevention, so each cycle is a message loop.
-
-Decides cheaply whether the order of arrival can change where a topic class is delivered.
-
-The receiver of a ``deduplicated`` link passes on only its first copy. Two copies *race* if they would go on to
-different brokers. For example, one has reached a hop limit and the other has not. Without a race, a message reaches the
-same brokers as it would without deduplication. With one, `orders` must decide.
-
-The test may find a race that no message has. A class without a race gets none when links fail.
+Each search of `Orders` tries one order. If that fails, it takes a dropped copy and tries two cases: the copy comes
+first at its station, or it is never accepted. It abandons a case that would fail even if all the undecided copies were
+accepted. `meets_race` decides cheaply whether a topic class needs that search at all.
 """
 
 from __future__ import annotations
@@ -549,7 +534,10 @@ def _leading_to(choosing: set[Junction], nodes: Sequence[Node], graph: StateGrap
 
 
 def find_cycles(graph: StateGraph, states: Sequence[int]) -> tuple[list[Path], set[int]]:
-    """Return a shortest cycle through each arc that is on a cycle of `states`, and all those arcs."""
+    """Return a shortest cycle through each arc that is on a cycle of `states`, and all those arcs.
+
+    A state includes all loop prevention, so each cycle is a message loop.
+    """
     component = {node: number for number, nodes in enumerate(components(graph, states)[0]) for node in nodes}
     untaken: dict[int, dict[Junction, list[Move]]] = defaultdict(dict)
     cycles: list[Path] = []
@@ -646,7 +634,14 @@ def meets_deduplication(net: BridgedNetwork, topic_class: TopicClass) -> bool:
 def meets_race(
     net: BridgedNetwork, topic_class: TopicClass, are_exclusive: Callable[[int, int], bool] = lambda *_: False
 ) -> bool:
-    """Return False if no copies of a class race. `are_exclusive` says that two arcs never work at the same time."""
+    """Return False if no copies of a class race. `are_exclusive` says that two arcs never work at the same time.
+
+    The receiver of a ``deduplicated`` link passes on only its first copy. Two copies *race* if they would go on to
+    different brokers. For example, one has reached a hop limit and the other has not. Without a race, a message reaches
+    the same brokers as it would without deduplication. With one, `Orders` must decide.
+
+    The test may find a race that no message has. A class without a race gets none when links fail.
+    """
     if not meets_deduplication(net, topic_class):
         return False
     flow = _Flow(net, topic_class)

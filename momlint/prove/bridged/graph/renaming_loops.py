@@ -3,7 +3,7 @@
 Links rewrite only the start of a topic, so the network is a pushdown system whose stack is the topic. Its control
 states are a copy at a broker (`_At`), a rewrite in progress (`_Rewrite`) and a `SaturationGoal`.
 
-- The *match profile* of a topic determines which filters match it, whatever is prepended (see `rounds`).
+- The *match profile* of a topic determines which filters match it, whatever is prepended (see `MatchProfiles`).
 - The *summary* of a topic is a Boolean matrix over the control states. It relates two states if one leads to the other,
 with that topic as the stack at both.
 

@@ -1,11 +1,11 @@
-"""Propagates subscriptions upstream, for links that forward only on demand.
+"""Selects the links and filters that a search follows.
 
-For example, an ActiveMQ network connector forwards a topic only while a consumer within ``consumerTTL`` links
-subscribes to it. `Arc.demand_hops` is that range, and is None if the arc always forwards.
+Some links forward only on demand, so `keep_demanded` propagates the subscriptions upstream. For example, an ActiveMQ
+network connector forwards a topic only while a consumer within ``consumerTTL`` links subscribes to it.
+`Arc.demand_hops` is that range, and is None if the arc always forwards.
 
-Selects the link filters that a search follows, and indexes them by topic prefix.
-
-A search covers either the whole topology or some of its channels (see `ports`).
+A `FilterIndex` indexes the link filters by topic prefix. It covers either the whole topology or some of its channels
+(see `momlint.model.bridged.families`).
 """
 
 from __future__ import annotations

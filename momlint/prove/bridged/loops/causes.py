@@ -1,16 +1,11 @@
 """Finds the loops and duplicates of one topic class, and the connections that cause them.
 
-`diagnosis` uses this module to group faults into findings, and to test whether an edit removes them. A duplicate is
-caused by the connections that only one of its two paths crosses.
+`momlint.rules.bridged.loops.findings` uses this module to group faults into findings, and to test whether an edit
+removes them. A duplicate is caused by the connections that only one of its two paths crosses.
 
-Chooses the anchor of a duplicate finding: the link that identifies it in baselines, fingerprints and suppressions.
-
-The anchor is the first link whose removal or lower hop limit leaves one copy of the duplicated topics. It is not
-advice, because it ignores other topics. Stored files depend on this choice, so its order and limits must not change.
-
-Finds the links on which an undeclared topic may loop. Most topologies have none.
-
-Repeats the search for loops without a guard, to find the cycles that only this guard ends.
+- `anchor_arc` chooses the link that identifies a duplicate finding in baselines, fingerprints and suppressions.
+- `suspect_links` finds the links on which an undeclared topic may loop. Most topologies have none.
+- `unguarded_classes` repeats the search for loops without a guard, to find the cycles that only this guard ends.
 """
 
 from __future__ import annotations
@@ -186,6 +181,10 @@ class AnchorTrials:
 
 def anchor_arc(trials: AnchorTrials, duplicates: Sequence[Duplicate]) -> int | None:
     """Return the directed link that identifies a duplicate delivery finding.
+
+    The anchor is the first link whose removal or lower hop limit leaves one copy of the duplicated topics. It is not
+    advice, because it ignores other topics. Stored files depend on this choice, so its order and limits must not
+    change.
 
     Return None if no single change removes the duplicates.
     """

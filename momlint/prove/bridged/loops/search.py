@@ -1,13 +1,20 @@
 """Searches a bridged topology for loops and duplicates, and holds the results for all rules.
 
-The search follows each topic class that an origin publishes. If the file declares its publishers, it thus covers only
-their topics, and `stages.undeclared_loops` repeats it for all others. Otherwise every broker publishes every topic.
-Take three links, of which only ``a → c`` has a filter, ``x/#``:
+    brokers: [a, b, c]
+    links: [{from: a, to: b}, {from: b, to: c}, {from: a, to: c, topics: ["x/#"]}]
 
-    a → b → c          origin   class      outcome
-    a → c              a        x/#        one copy at b, and two at c: a duplicate
-                       a        the rest   one copy at b, and one at c
-                       b        all        one copy at c
+    >>> outcomes.find_faults()
+    >>> [outcomes.name(topics) for topics, outcome in outcomes.analysed if 2 in outcome.arrivals.values()]
+    ['x']
+
+The search follows each topic class that an origin publishes. If the file declares its publishers, it thus covers only
+their topics, and the stage `check_undeclared_loops` repeats it for all others. Otherwise every broker publishes every
+topic, as here:
+
+    origin   class      outcome
+    a        x/#        one copy at b, and two at c: a duplicate
+    a        the rest   one copy at b, and one at c
+    b        all        one copy at c
 
 Each row is an `AnalysedClass`. Its outcome counts the copies at each broker under each name, and lists the cycles that
 they can take. A *shard* is the work for one origin, or after a reduction for one origin in one region. Workers can
@@ -23,12 +30,6 @@ loops and duplicates itself. It thus confirms the search, but trusts the matchin
 A search from every origin takes quadratic time. A large topology is therefore *reduced* first: a tree of links can
 create neither a loop nor a duplicate, if its guards keep each message from turning back. Only the other regions are
 searched.
-
-Keeps a loop that the user has accepted from hiding others.
-
-Loops that share a connection get one finding, and later searches skip that connection. Suppose that ``debug/#`` and
-``orders/#`` both loop over ``b → c``, and that a comment suppresses the finding about ``debug/#``. Nobody has accepted
-the second loop, so the first must leave their group, and must not end the search of ``b → c``.
 """
 
 from __future__ import annotations
@@ -84,7 +85,13 @@ _MAX_NAMED = 5
 
 
 class AcceptedLoops(NamedTuple):
-    """The filters at which a comment suppresses loops, and the loops in the baseline."""
+    """The filters at which a comment suppresses loops, and the loops in the baseline.
+
+    An accepted loop must not hide others. Loops that share a connection get one finding, and later searches skip that
+    connection. Suppose that ``debug/#`` and ``orders/#`` both loop over ``b → c``, and that a comment suppresses the
+    finding about ``debug/#``. Nobody has accepted the second loop, so the first must leave their group, and must not
+    end the search of ``b → c``.
+    """
 
     places: frozenset[Place] = frozenset()
     recorded: Sequence[ShownFaults] = ()

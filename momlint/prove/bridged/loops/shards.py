@@ -1,23 +1,23 @@
-"""Indexes analysed topic classes by prefix, so that a subscription is compared only with those that it may match.
+"""Runs the exact search for loops and duplicates in independent shards, which workers can share.
 
-Searches the suspect regions of a reduced topology, from as few origins as possible.
+    brokers: [a, b]
+    links: [{from: a, to: b}, {from: b, to: a}]
 
-Suppose that 1,000 shops have the same links to two hubs. The shops are twins, so the search starts at one of them. If
-its messages neither loop nor arrive twice, the other 999 need no search. Otherwise each gets its own.
-
-Avoids searching for one fault again from each of thousands of origins.
-
-A region is a part of the topology that may have a loop or duplicate (see `reduction`), and a shard is the search of one
-region from one origin. Faults that share a connection form one finding. In a large region, a few origins are therefore
-searched first. Another origin is skipped if each of its faults would use a connection that is already part of a
-finding, and could affect only entries of ``topics`` that have such a finding.
-
-Runs the exact search in independent shards, which workers can share.
+    >>> result = Searcher(net, Engines("auto")).run(Shard(origin=0))
+    >>> [len(outcome.cycles[0]) for _, outcome in result.analysed]  # Every topic of `a` loops over two links.
+    [2]
 
 A shard holds the topic classes that one broker (the origin) publishes in one family. A family is a part of the topology
-that shares no topics with the rest. It consists of a cyclic core and the trees around it (see `model.ports`).
+that shares no topics with the rest. It consists of a cyclic core and the trees around it (see
+`momlint.model.bridged.families`). A region is a family that may have a loop or duplicate.
 
-Finds the subscribers that get one message under several names.
+`search_regions` searches the regions of a reduced topology from as few origins as possible:
+
+- Suppose that 1,000 shops have the same links to two hubs. The shops are twins, so the search starts at one of them. If
+  its messages neither loop nor arrive twice, the other 999 need no search. Otherwise each gets its own.
+- Faults that share a connection form one finding. In a large region, `OriginProbe` therefore searches a few origins
+  first. It skips another origin if each of its faults would use a connection that is already part of a finding, and
+  could affect only entries of ``topics`` that have such a finding.
 """
 
 from __future__ import annotations
@@ -71,224 +71,6 @@ _LARGE_CLASS_STATES, _MAX_STATES = 200, 40_000
 TOO_MANY = phrase("too-many-patterns")
 #: The remaining time is estimated again after this many classes.
 _ESTIMATE_EVERY = 16
-
-
-class ClassIndex:
-    """Finds classes by the prefix under which they are published, and by the new prefixes that links give them."""
-
-    def __init__(self, analysed: Sequence[AnalysedClass]) -> None:
-        self._analysed = analysed
-
-    def candidates(self, need: Need) -> list[AnalysedClass]:
-        """Return, in order, the classes that may match a subscription at their origin or on arrival at its broker."""
-        prefix = prefix_of(need.pattern)
-        numbers = {*self._published.along(prefix), *self._renamed[need.broker].along(prefix)}
-        for _, pattern in need.elsewhere:
-            numbers.update(self._published.along(prefix_of(pattern)))
-        return [self._analysed[number] for number in sorted(numbers)]
-
-    @cached_property
-    def _published(self) -> PrefixIndex:
-        return PrefixIndex(topic_class.topics.beginning for topic_class, _ in self._analysed)
-
-    @cached_property
-    def _renamed(self) -> dict[int, PrefixIndex]:
-        """Return, for each broker, an index of the classes that links lead there under another name."""
-        renamed: dict[int, PrefixIndex] = defaultdict(PrefixIndex)
-        unchanged = Rewritten()
-        for number, (topic_class, outcome) in enumerate(self._analysed):
-            for broker, topic in (*outcome.arrivals, *outcome.endless, *outcome.cut_off):
-                if topic != unchanged:
-                    renamed[broker].add(topic_class.prefix(topic), number)
-        return renamed
-
-
-def search_regions(
-    net: BridgedNetwork,
-    engines: Engines,
-    regions: Sequence[SuspectRegion],
-    spread: ShardSpread | None,
-    applied: Counter[str],
-) -> dict[Shard, ShardResult]:
-    """Return the faulty classes of each searched shard, and count the skipped origins in `applied`."""
-    # Probe loops first, and then broadcasts, which have few origins and show many faulty connections at once.
-    regions = sorted(regions, key=lambda region: (not region.may_loop, len(region.origins)))
-    searcher = Searcher(net, engines, [region.family for region in regions])
-    probe = OriginProbe(searcher)
-    shards: list[Shard] = []
-    for number, region in enumerate(regions):
-        shards += probe.remaining(number, region)
-    applied["skipped origins"] += probe.skipped
-    return probe.results | _run_unless_twins(searcher, shards, spread, applied)
-
-
-def _run_unless_twins(
-    searcher: Searcher, shards: Sequence[Shard], spread: ShardSpread | None, applied: Counter[str]
-) -> dict[Shard, ShardResult]:
-    """Search some shards. Skip those from the twins of an origin whose messages have no fault in the family."""
-    leaves = Leaves(searcher.net)
-    numbers = Numbering[Hashable]()
-    origins_of = Counter(shard.family for shard in shards)
-    # The role of an edge has all its filters. The only origin of a family needs none.
-    origins = {shard.origin for shard in shards if origins_of[shard.family] > 1}
-    roles = {origin: numbers[leaves.role_with_clients(origin)] for origin in origins}
-    twins: dict[Hashable, list[Shard]] = defaultdict(list)
-    for shard in shards:
-        twins[shard.family, roles.get(shard.origin)].append(shard)
-    firsts = [group[0] for group in twins.values()]
-    results = dict(zip(firsts, searcher.run_all(firsts, spread), strict=True))
-    others = []
-    for first, *rest in twins.values():
-        if results[first].analysed or results[first].unfinished:
-            others += rest
-        else:
-            applied["twin origins"] += len(rest)
-    results.update(zip(others, searcher.run_all(others, spread), strict=True))
-    return {shard: results[shard] for shard in shards if shard in results}
-
-
-def in_search_order(results: dict[Shard, ShardResult], rank: dict[int, int]) -> list[tuple[Shard, ShardResult]]:
-    """Sort shards as an unreduced search finds their classes, so that both report the same examples.
-
-    That search takes the origins by `rank`, and the filters of each origin from the last to the first.
-    """
-
-    def position(shard: Shard) -> tuple[int, int, int]:
-        first_steps = []
-        for analysed in results[shard].analysed:
-            for step in analysed.topic_class.steps[shard.origin, Rewritten()]:
-                first_steps.append((step.arc, step.entry))
-        arc, entry = min(first_steps, default=(0, 0))
-        return rank[shard.origin], -arc, -entry
-
-    return [(shard, results[shard]) for shard in sorted(results, key=position)]
-
-
-class OriginProbe:
-    """Searches the first origins of large regions. `results` holds those shards, and `skipped` counts origins."""
-
-    def __init__(self, searcher: Searcher) -> None:
-        self.results: dict[Shard, ShardResult] = {}
-        self.skipped = 0
-        self._searcher = searcher
-        self._net = searcher.net
-        self._looping: set[str] = set()
-        self._faulty: set[str] = set()
-        #: The entries that get endless copies, and those that get a duplicate.
-        self._endless_entries: set[str] = set()
-        self._duplicated_entries: set[str] = set()
-
-    @cached_property
-    def _leaves(self) -> Leaves:
-        return Leaves(self._net)
-
-    def remaining(self, number: int, region: SuspectRegion) -> Iterator[Shard]:
-        """Probe a region if it is large, and yield the shards that still need a search."""
-        net, core = self._net, region.family.core
-        readers = _Readers(net, region)
-        known_entries = self._endless_entries if region.may_loop else self._duplicated_entries
-        is_looping = all(net.arcs[channel.arc].connection in self._looping for channel in core)
-        if is_looping and not region.may_loop and known_entries.issuperset(readers.entries):
-            # A duplicate over looping connections is reported only for a further entry.
-            self.skipped += len(region.origins)
-            return
-        channels = region.family.channels if net.declared else core
-        if len(region.origins) * len(channels) <= PROBE_FROM:
-            yield from (Shard(origin, number) for origin in region.origins)
-            return
-        # A duplicate must not hide a loop over the same connections.
-        known = self._looping if region.may_loop else self._faulty
-        outgoing: dict[int, set[str]] = defaultdict(set)
-        for arc in (net.arcs[channel.arc] for channel in core):
-            outgoing[arc.tail].add(arc.connection)
-        unexplained = set().union(*outgoing.values())
-        # `misses` counts the searched origins that showed nothing new, and `states` the size of the large faults.
-        misses = states = 0
-        searched_roles: set[Hashable] = set()
-
-        def is_new_to_entries(origin: int) -> bool:
-            if known_entries.issuperset(readers.entries_from(origin)):
-                return False
-            role = self._leaves.role_in_entries(origin)
-            is_new = role not in searched_roles
-            searched_roles.add(role)
-            return is_new
-
-        for position, origin in enumerate(region.origins):
-            is_local = region.is_self_contained and origin in outgoing
-            is_explained = outgoing[origin] <= known if is_local else not _drop_known(unexplained, known)
-            if not is_new_to_entries(origin) and position and (is_explained or states > _MAX_STATES):
-                self.skipped += 1
-            elif misses < _PATIENCE:
-                before, shard = len(known), Shard(origin, number)
-                self.results[shard] = self._searcher.run(shard)
-                self._record(self.results[shard].analysed)
-                if len(known) == before:
-                    misses += 1
-                else:
-                    sizes = (analysed.class_outcome.states for analysed in self.results[shard].analysed)
-                    states += sum(size for size in sizes if size >= _LARGE_CLASS_STATES)
-            else:
-                yield Shard(origin, number)
-
-    def _record(self, analysed: Iterable[AnalysedClass]) -> None:
-        """Add the connections and entries of the loops and duplicates of some classes to the known ones."""
-        arcs, classes = self._net.arcs, self._searcher.classes
-        for topic_class, outcome in analysed:
-            looping = {arcs[arc].connection for arc in (*outcome.looping, *(step.arc for step in outcome.growth))}
-            self._looping |= looping
-            self._faulty |= looping
-            self._endless_entries |= endless_entries(classes, topic_class, outcome)
-            entries = self._duplicated_entries
-            entries.update(renamed.subscriber.requirement or "" for renamed in outcome.renamed_copies)
-            duplicates = [renamed.ways for renamed in outcome.renamed_copies]
-            for place, ways in outcome.ways.items():
-                paths = [(), ways[0]] if place == (topic_class.origin, Rewritten()) else ways
-                if len(paths) > 1 and repeated_example(classes, topic_class, *place) is not None:
-                    duplicates.append(paths)
-                    entries.update(refusing_entries(classes, topic_class, *place, entries))
-            for paths in duplicates:
-                first, second = ({arcs[step.arc].connection for step in path} for path in paths)
-                self._faulty |= first ^ second
-
-
-class _Readers:
-    """The entries that a fault of a region may affect."""
-
-    def __init__(self, net: BridgedNetwork, region: SuspectRegion) -> None:
-        self._net, self._region = net, region
-
-    @cached_property
-    def _subscribed(self) -> tuple[list[str], PrefixIndex]:
-        """Return the entry of each distinct subscription, and an index of their prefixes."""
-        family = self._region.family
-        keeps_names = not renames(self._net, family.channels)
-        subscribed: dict[tuple[str, Tokens], None] = {}
-        for need in subscribers_in(self._net, family):
-            if self._region.may_loop or not need.allows_duplicates:
-                subscribed[need.requirement or "", prefix_of(need.pattern) if keeps_names else ()] = None
-        return [key for key, _ in subscribed], PrefixIndex(prefix for _, prefix in subscribed)
-
-    @property
-    def entries(self) -> list[str]:
-        """Return all of them."""
-        return self._subscribed[0]
-
-    def entries_from(self, origin: int) -> Iterator[str]:
-        """Yield those that may read a topic of an origin."""
-        keys, index = self._subscribed
-        for need in self._net.published_at.get(origin, ()):
-            yield from (keys[number] for number in index.along(prefix_of(need.pattern)))
-
-
-def _drop_known(connections: set[str], known: set[str]) -> set[str]:
-    """Remove known connections until one is unknown, and return the rest. Each one is removed at most once."""
-    while connections:
-        connection = connections.pop()
-        if connection not in known:
-            connections.add(connection)
-            break
-    return connections
 
 
 class AnalysedClass(NamedTuple):
@@ -514,6 +296,224 @@ class _FamilySearch:
     def _has_duplicate(self, topic_class: TopicClass, broker: int, topic: Rewritten) -> bool:
         """Return whether a second copy under one name is certainly reported for a class at a broker."""
         return not self.narrow.merges and repeated_example(self.narrow, topic_class, broker, topic) is not None
+
+
+def search_regions(
+    net: BridgedNetwork,
+    engines: Engines,
+    regions: Sequence[SuspectRegion],
+    spread: ShardSpread | None,
+    applied: Counter[str],
+) -> dict[Shard, ShardResult]:
+    """Return the faulty classes of each searched shard, and count the skipped origins in `applied`."""
+    # Probe loops first, and then broadcasts, which have few origins and show many faulty connections at once.
+    regions = sorted(regions, key=lambda region: (not region.may_loop, len(region.origins)))
+    searcher = Searcher(net, engines, [region.family for region in regions])
+    probe = OriginProbe(searcher)
+    shards: list[Shard] = []
+    for number, region in enumerate(regions):
+        shards += probe.remaining(number, region)
+    applied["skipped origins"] += probe.skipped
+    return probe.results | _run_unless_twins(searcher, shards, spread, applied)
+
+
+class ClassIndex:
+    """Finds classes by the prefix under which they are published, and by the new prefixes that links give them."""
+
+    def __init__(self, analysed: Sequence[AnalysedClass]) -> None:
+        self._analysed = analysed
+
+    def candidates(self, need: Need) -> list[AnalysedClass]:
+        """Return, in order, the classes that may match a subscription at their origin or on arrival at its broker."""
+        prefix = prefix_of(need.pattern)
+        numbers = {*self._published.along(prefix), *self._renamed[need.broker].along(prefix)}
+        for _, pattern in need.elsewhere:
+            numbers.update(self._published.along(prefix_of(pattern)))
+        return [self._analysed[number] for number in sorted(numbers)]
+
+    @cached_property
+    def _published(self) -> PrefixIndex:
+        return PrefixIndex(topic_class.topics.beginning for topic_class, _ in self._analysed)
+
+    @cached_property
+    def _renamed(self) -> dict[int, PrefixIndex]:
+        """Return, for each broker, an index of the classes that links lead there under another name."""
+        renamed: dict[int, PrefixIndex] = defaultdict(PrefixIndex)
+        unchanged = Rewritten()
+        for number, (topic_class, outcome) in enumerate(self._analysed):
+            for broker, topic in (*outcome.arrivals, *outcome.endless, *outcome.cut_off):
+                if topic != unchanged:
+                    renamed[broker].add(topic_class.prefix(topic), number)
+        return renamed
+
+
+def _run_unless_twins(
+    searcher: Searcher, shards: Sequence[Shard], spread: ShardSpread | None, applied: Counter[str]
+) -> dict[Shard, ShardResult]:
+    """Search some shards. Skip those from the twins of an origin whose messages have no fault in the family."""
+    leaves = Leaves(searcher.net)
+    numbers = Numbering[Hashable]()
+    origins_of = Counter(shard.family for shard in shards)
+    # The role of an edge has all its filters. The only origin of a family needs none.
+    origins = {shard.origin for shard in shards if origins_of[shard.family] > 1}
+    roles = {origin: numbers[leaves.role_with_clients(origin)] for origin in origins}
+    twins: dict[Hashable, list[Shard]] = defaultdict(list)
+    for shard in shards:
+        twins[shard.family, roles.get(shard.origin)].append(shard)
+    firsts = [group[0] for group in twins.values()]
+    results = dict(zip(firsts, searcher.run_all(firsts, spread), strict=True))
+    others = []
+    for first, *rest in twins.values():
+        if results[first].analysed or results[first].unfinished:
+            others += rest
+        else:
+            applied["twin origins"] += len(rest)
+    results.update(zip(others, searcher.run_all(others, spread), strict=True))
+    return {shard: results[shard] for shard in shards if shard in results}
+
+
+def in_search_order(results: dict[Shard, ShardResult], rank: dict[int, int]) -> list[tuple[Shard, ShardResult]]:
+    """Sort shards as an unreduced search finds their classes, so that both report the same examples.
+
+    That search takes the origins by `rank`, and the filters of each origin from the last to the first.
+    """
+
+    def position(shard: Shard) -> tuple[int, int, int]:
+        first_steps = []
+        for analysed in results[shard].analysed:
+            for step in analysed.topic_class.steps[shard.origin, Rewritten()]:
+                first_steps.append((step.arc, step.entry))
+        arc, entry = min(first_steps, default=(0, 0))
+        return rank[shard.origin], -arc, -entry
+
+    return [(shard, results[shard]) for shard in sorted(results, key=position)]
+
+
+class OriginProbe:
+    """Searches the first origins of large regions. `results` holds those shards, and `skipped` counts origins."""
+
+    def __init__(self, searcher: Searcher) -> None:
+        self.results: dict[Shard, ShardResult] = {}
+        self.skipped = 0
+        self._searcher = searcher
+        self._net = searcher.net
+        self._looping: set[str] = set()
+        self._faulty: set[str] = set()
+        #: The entries that get endless copies, and those that get a duplicate.
+        self._endless_entries: set[str] = set()
+        self._duplicated_entries: set[str] = set()
+
+    @cached_property
+    def _leaves(self) -> Leaves:
+        return Leaves(self._net)
+
+    def remaining(self, number: int, region: SuspectRegion) -> Iterator[Shard]:
+        """Probe a region if it is large, and yield the shards that still need a search."""
+        net, core = self._net, region.family.core
+        readers = _Readers(net, region)
+        known_entries = self._endless_entries if region.may_loop else self._duplicated_entries
+        is_looping = all(net.arcs[channel.arc].connection in self._looping for channel in core)
+        if is_looping and not region.may_loop and known_entries.issuperset(readers.entries):
+            # A duplicate over looping connections is reported only for a further entry.
+            self.skipped += len(region.origins)
+            return
+        channels = region.family.channels if net.declared else core
+        if len(region.origins) * len(channels) <= PROBE_FROM:
+            yield from (Shard(origin, number) for origin in region.origins)
+            return
+        # A duplicate must not hide a loop over the same connections.
+        known = self._looping if region.may_loop else self._faulty
+        outgoing: dict[int, set[str]] = defaultdict(set)
+        for arc in (net.arcs[channel.arc] for channel in core):
+            outgoing[arc.tail].add(arc.connection)
+        unexplained = set().union(*outgoing.values())
+        # `misses` counts the searched origins that showed nothing new, and `states` the size of the large faults.
+        misses = states = 0
+        searched_roles: set[Hashable] = set()
+
+        def is_new_to_entries(origin: int) -> bool:
+            if known_entries.issuperset(readers.entries_from(origin)):
+                return False
+            role = self._leaves.role_in_entries(origin)
+            is_new = role not in searched_roles
+            searched_roles.add(role)
+            return is_new
+
+        for position, origin in enumerate(region.origins):
+            is_local = region.is_self_contained and origin in outgoing
+            is_explained = outgoing[origin] <= known if is_local else not _drop_known(unexplained, known)
+            if not is_new_to_entries(origin) and position and (is_explained or states > _MAX_STATES):
+                self.skipped += 1
+            elif misses < _PATIENCE:
+                before, shard = len(known), Shard(origin, number)
+                self.results[shard] = self._searcher.run(shard)
+                self._record(self.results[shard].analysed)
+                if len(known) == before:
+                    misses += 1
+                else:
+                    sizes = (analysed.class_outcome.states for analysed in self.results[shard].analysed)
+                    states += sum(size for size in sizes if size >= _LARGE_CLASS_STATES)
+            else:
+                yield Shard(origin, number)
+
+    def _record(self, analysed: Iterable[AnalysedClass]) -> None:
+        """Add the connections and entries of the loops and duplicates of some classes to the known ones."""
+        arcs, classes = self._net.arcs, self._searcher.classes
+        for topic_class, outcome in analysed:
+            looping = {arcs[arc].connection for arc in (*outcome.looping, *(step.arc for step in outcome.growth))}
+            self._looping |= looping
+            self._faulty |= looping
+            self._endless_entries |= endless_entries(classes, topic_class, outcome)
+            entries = self._duplicated_entries
+            entries.update(renamed.subscriber.requirement or "" for renamed in outcome.renamed_copies)
+            duplicates = [renamed.ways for renamed in outcome.renamed_copies]
+            for place, ways in outcome.ways.items():
+                paths = [(), ways[0]] if place == (topic_class.origin, Rewritten()) else ways
+                if len(paths) > 1 and repeated_example(classes, topic_class, *place) is not None:
+                    duplicates.append(paths)
+                    entries.update(refusing_entries(classes, topic_class, *place, entries))
+            for paths in duplicates:
+                first, second = ({arcs[step.arc].connection for step in path} for path in paths)
+                self._faulty |= first ^ second
+
+
+class _Readers:
+    """The entries that a fault of a region may affect."""
+
+    def __init__(self, net: BridgedNetwork, region: SuspectRegion) -> None:
+        self._net, self._region = net, region
+
+    @cached_property
+    def _subscribed(self) -> tuple[list[str], PrefixIndex]:
+        """Return the entry of each distinct subscription, and an index of their prefixes."""
+        family = self._region.family
+        keeps_names = not renames(self._net, family.channels)
+        subscribed: dict[tuple[str, Tokens], None] = {}
+        for need in subscribers_in(self._net, family):
+            if self._region.may_loop or not need.allows_duplicates:
+                subscribed[need.requirement or "", prefix_of(need.pattern) if keeps_names else ()] = None
+        return [key for key, _ in subscribed], PrefixIndex(prefix for _, prefix in subscribed)
+
+    @property
+    def entries(self) -> list[str]:
+        """Return all of them."""
+        return self._subscribed[0]
+
+    def entries_from(self, origin: int) -> Iterator[str]:
+        """Yield those that may read a topic of an origin."""
+        keys, index = self._subscribed
+        for need in self._net.published_at.get(origin, ()):
+            yield from (keys[number] for number in index.along(prefix_of(need.pattern)))
+
+
+def _drop_known(connections: set[str], known: set[str]) -> set[str]:
+    """Remove known connections until one is unknown, and return the rest. Each one is removed at most once."""
+    while connections:
+        connection = connections.pop()
+        if connection not in known:
+            connections.add(connection)
+            break
+    return connections
 
 
 def renamed_copies(

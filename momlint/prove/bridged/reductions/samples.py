@@ -1,12 +1,11 @@
-"""Selects the receiving leaves that the search for duplicates must try at every hub that they may pick.
+"""Chooses the leaves that stand for all in a failure scenario, and the part of the topology that they need.
 
-Two leaves at different hubs may get a duplicate that they do not get at one hub.
+*Twins* are leaf brokers that send or receive a topic alike (see `momlint.model.bridged.leaves`), so two of them stand
+for all. `number` is the position of a requirement, and `affected` has the brokers whose own messages a scenario may
+affect, or is None for all.
 
-Chooses the clients of a requirement that stand for all in a scenario, and the part of the topology that they need.
-
-*Twins* are leaf brokers that send or receive a topic alike (see `leaves`), so two of them stand for all. `number` is
-the position of a requirement, and `affected` has the brokers whose own messages a scenario may affect,
-or is None for all.
+Two leaves at different hubs may get a duplicate that they do not get at one hub. So `distinct_receivers` selects the
+receiving leaves that the search for duplicates must try at every hub that they may pick.
 """
 
 from __future__ import annotations
@@ -29,32 +28,6 @@ from momlint.prove.bridged.reductions.regions import Pruner, without_dead_ends
 MANY_AFFECTED = 16
 #: This many requirements may share a batch, however small the core is.
 SMALLEST_BATCH = 16
-
-
-def distinct_receivers(net: BridgedNetwork, pruner: Pruner) -> set[int]:
-    """Return one leaf of each group of twins that have the same clients, and the same part in every failure."""
-    topology = net.topology
-    link_sets, broker_sets = failure_sets(topology)
-    first_twins: dict[Hashable, int] = {}
-    for leaf in sorted(pruner.leaves):
-        traits: Hashable = leaf
-        if leaf not in topology.takeover:
-            of_links = tuple(link_sets[arc.link] for arc in pruner.rim.arcs_of(leaf))
-            traits = pruner.rim.role_in_entries(leaf), broker_sets[leaf], of_links
-        first_twins.setdefault(traits, leaf)
-    return set(first_twins.values())
-
-
-def hearing_leaves(net: BridgedNetwork, leaves: set[int]) -> set[int]:
-    """Return those of the leaves that may subscribe to a message of a leaf."""
-    if any(entry.strip or entry.add or entry.whole for arc in net.arcs for entry in arc.entries):
-        return leaves
-    published = PrefixIndex({prefix_of(need.pattern) for need in net.published if need.broker in leaves})
-    hearing = set(filter(net.subscriptions_unknown, leaves))
-    for need in (*net.wanted, *net.entry_subscribers):
-        if need.broker in leaves and published.along(prefix_of(need.pattern)):
-            hearing.add(need.broker)
-    return hearing
 
 
 class Sampler:
@@ -223,6 +196,32 @@ class Sampler:
                 change = self._pruner.changes(broker, scenario) if len(twins) > 1 else broker
                 alike[change].append(broker)
             yield from (broker for brokers in alike.values() for broker in brokers[:2])
+
+
+def distinct_receivers(net: BridgedNetwork, pruner: Pruner) -> set[int]:
+    """Return one leaf of each group of twins that have the same clients, and the same part in every failure."""
+    topology = net.topology
+    link_sets, broker_sets = failure_sets(topology)
+    first_twins: dict[Hashable, int] = {}
+    for leaf in sorted(pruner.leaves):
+        traits: Hashable = leaf
+        if leaf not in topology.takeover:
+            of_links = tuple(link_sets[arc.link] for arc in pruner.rim.arcs_of(leaf))
+            traits = pruner.rim.role_in_entries(leaf), broker_sets[leaf], of_links
+        first_twins.setdefault(traits, leaf)
+    return set(first_twins.values())
+
+
+def hearing_leaves(net: BridgedNetwork, leaves: set[int]) -> set[int]:
+    """Return those of the leaves that may subscribe to a message of a leaf."""
+    if any(entry.strip or entry.add or entry.whole for arc in net.arcs for entry in arc.entries):
+        return leaves
+    published = PrefixIndex({prefix_of(need.pattern) for need in net.published if need.broker in leaves})
+    hearing = set(filter(net.subscriptions_unknown, leaves))
+    for need in (*net.wanted, *net.entry_subscribers):
+        if need.broker in leaves and published.along(prefix_of(need.pattern)):
+            hearing.add(need.broker)
+    return hearing
 
 
 def _prefix_at(net: BridgedNetwork, requirement: Requirement, broker: int, *, publishing: bool) -> Tokens:

@@ -1,24 +1,14 @@
-"""Removes from a derived requirement the messages that some ``never`` forbids.
+"""Finds what a subscription requires of a publication, if their filters alone do not say so.
 
-For example, a subscription to ``#`` at ``cloud`` does not require ``hr/#``, if that entry has ``never: [cloud]``.
+`Ends` groups the publishers and the subscribers, whether an entry or a list declares them. Three cases need a search:
 
-Finds what a subscription requires of a publication that its filter does not cover.
-
-The two filters do not say which of those topics must arrive, so normal operation decides. For example, a plant
-publishes ``line/#``, its link forwards ``line/speed`` with the prefix ``leeds/``, and the cloud subscribes to
-``leeds/#``. Then ``line/speed`` is *required*, under every choice and in every failure. The rest of ``line/#`` is
-*expected*, because the same prefix would make it match. A lost expected topic gets a warning.
-
-Finds the messages that a link renames into the filter of a subscription, and that then miss it.
-
-For example, the link from ``york`` to ``hub`` adds the prefix ``sites/york/``, and ``cloud`` subscribes to ``sites/#``.
-If later links lead from ``hub`` to ``cloud``, the messages are *required* there, whatever the filters of those links.
-Otherwise they are *expected*, provided that they have only gained prefixes and that ``cloud`` gets no copy at all.
-
-Later links do not lead back through the broker that sent the message, and do not rename all that they forward. So a
-command that reaches one site as ``cmd/stop`` is not required at the other sites that subscribe to ``cmd/#``.
-
-Groups the publishers and the subscribers of a bridged topology, whether an entry or a list declares them.
+- `Arriving`: the subscription does not cover the publication, so normal operation decides. For example, a plant
+  publishes ``line/#``, its link forwards ``line/speed`` with the prefix ``leeds/``, and the cloud subscribes to
+  ``leeds/#``. Then ``line/speed`` is *required*, under every choice and in every failure. The rest of ``line/#`` is
+  *expected*, because the same prefix would make it match. A lost expected topic gets a warning.
+- `DroppedMessages`: a link renames a message into the subscription's filter, and the message then misses it.
+- `Allowed`: some ``never`` forbids a part of the messages. For example, a subscription to ``#`` at ``cloud`` does not
+  require ``hr/#``, if that entry has ``never: [cloud]``.
 """
 
 from __future__ import annotations
@@ -331,7 +321,16 @@ class Dropped(NamedTuple):
 
 
 class DroppedMessages:
-    """Examines the renamings of topic classes. The methods raise `TooLarge`."""
+    """Examines the renamings of topic classes. The methods raise `TooLarge`.
+
+    For example, the link from ``york`` to ``hub`` adds the prefix ``sites/york/``, and ``cloud`` subscribes to
+    ``sites/#``. If later links lead from ``hub`` to ``cloud``, the messages are *required* there, whatever the filters
+    of those links. Otherwise they are *expected*, provided that they have only gained prefixes and that ``cloud`` gets
+    no copy at all.
+
+    Later links do not lead back through the broker that sent the message, and do not rename all that they forward. So a
+    command that reaches one site as ``cmd/stop`` is not required at the other sites that subscribe to ``cmd/#``.
+    """
 
     def __init__(self, net: BridgedNetwork, ends: Ends, classes: Classes) -> None:
         self._net, self._ends, self._classes = net, ends, classes

@@ -3,20 +3,11 @@
 An entry of ``topics`` with publishers is a requirement. The other requirements are *derived*:
 
 - A subscription requires each publication that its filter covers, under any name that the filter matches.
-- Of any other publication, it requires the topics that can arrive, and it expects some more (see `arriving`).
-- It also requires a topic that a link renames into its filter, and that a later link drops (see `dropped`).
-- ``never`` binds the matching publishers of other entries and of ``publications`` (see `prohibitions`).
+- Of any other publication, it requires the topics that can arrive, and it expects some more (see `Arriving`).
+- It also requires a topic that a link renames into its filter, and that a later link drops (see `DroppedMessages`).
+- ``never`` binds the matching publishers of other entries and of ``publications`` (see `Prohibitions`).
 
 A subscription is an item of ``subscriptions`` or a subscriber of an entry, whose budgets then apply.
-
-Applies each ``never`` to the publishers that its entry does not list.
-
-    "recipes/#": {publishers: [leeds], subscribers: [lab], never: [cloud]}
-    recipes/cake: {publishers: [york], subscribers: [lab]}
-
-also keeps ``recipes/cake`` of ``york`` from ``cloud``. A wider subscription at ``cloud``, such as ``#``, then does not
-require that topic. There are two exceptions: another entry lists both ``york`` and ``cloud``, or ``cloud`` has a
-subscription within ``recipes/#``. Neither applies to ``leeds``. `allowed` removes the forbidden deliveries.
 """
 
 from __future__ import annotations
@@ -281,7 +272,17 @@ def _delivery(
 
 
 class Prohibitions:
-    """The entries that have ``never``. The methods raise `TooLarge`."""
+    """The entries that have ``never``. The methods raise `TooLarge`.
+
+    Each ``never`` also applies to the publishers that its entry does not list:
+
+        "recipes/#": {publishers: [leeds], subscribers: [lab], never: [cloud]}
+        recipes/cake: {publishers: [york], subscribers: [lab]}
+
+    This also keeps ``recipes/cake`` of ``york`` from ``cloud``. A wider subscription at ``cloud``, such as ``#``, then
+    does not require that topic. There are two exceptions: another entry lists both ``york`` and ``cloud``, or ``cloud``
+    has a subscription within ``recipes/#``. Neither applies to ``leeds``. `Allowed` removes the forbidden deliveries.
+    """
 
     def __init__(self, net: BridgedNetwork, entries: Sequence[Requirement], ends: Ends, sets: TopicSets) -> None:
         self._net, self._ends, self._sets = net, ends, sets

@@ -1,6 +1,6 @@
-"""Lists what a proof assumes about the link of each required client, because the input does not show it.
+"""Reports a required client whose link loses messages, and lists what a proof assumes about the others.
 
-Reports a required client whose link loses messages, and names the clients in the findings about their routes.
+The proof assumes each condition of a client's link that the input does not show.
 """
 
 from __future__ import annotations

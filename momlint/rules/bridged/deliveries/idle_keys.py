@@ -1,4 +1,17 @@
-"""Idle keys."""
+"""The two stages that find the keys which check nothing, although their author expects them to.
+
+    brokers: [a]
+    topics:
+      orders: {publishers: [a], subscribers: [a], durable: true}
+
+    >>> idle = check_idle_keys(context, deliveries, earlier)
+    >>> [draft.code for draft in idle.drafts]  # No outage concerns a route within one broker.
+    ['MOM205']
+
+These keys are valid, and would have an effect if the file had a link, a cluster or a failure on their routes. An idle
+``durable`` gets a finding, since it is a requirement. The verdict lists an idle ``tolerate`` or ``replicas`` as not
+covered. `check_mistyped_keys` reports a ``never`` that holds only because its key has a typing error (MOM834).
+"""
 
 from __future__ import annotations
 
@@ -21,6 +34,14 @@ from momlint.rules.bridged.deliveries.stage import Deliveries
 from momlint.rules.conclusions import Conclusions
 
 
+def check_idle_keys(context: BridgedContext, deliveries: Deliveries, earlier: Conclusions) -> Conclusions:
+    """Find the uses of ``durable``, ``tolerate`` and ``replicas`` that no earlier stage has needed."""
+    if deliveries.verdict is None:
+        return Conclusions()
+    limits = () if context.request.is_trial else _limits(context, earlier)
+    return Conclusions(limits, _findings(context, earlier))
+
+
 def check_mistyped_keys(context: BridgedContext, earlier: Conclusions) -> Conclusions:
     """Look for a typing error in the key of each entry whose ``never`` is not violated."""
     forbidding = [topic for topic in context.topology.topics if topic.forbids and topic.publishers]
@@ -31,14 +52,6 @@ def check_mistyped_keys(context: BridgedContext, earlier: Conclusions) -> Conclu
     from momlint.rules.bridged.deliveries.keys import mistyped_keys
 
     return context.finish(hints(lambda: mistyped_keys(context.outcomes.net, holding), context.seconds))
-
-
-def check_idle_keys(context: BridgedContext, deliveries: Deliveries, earlier: Conclusions) -> Conclusions:
-    """Find the uses of ``durable``, ``tolerate`` and ``replicas`` that no earlier stage has needed."""
-    if deliveries.verdict is None:
-        return Conclusions()
-    limits = () if context.request.is_trial else _limits(context, earlier)
-    return Conclusions(limits, _findings(context, earlier))
 
 
 def _limits(context: BridgedContext, earlier: Conclusions) -> Iterator[Limit]:

@@ -1,13 +1,11 @@
-"""Reports the requirements whose routes work, although the files suggest that no message takes them (MOM839).
+"""Reports the requirements that hold, although the files suggest that they say something other than their author meant.
 
-Reports a ``never`` that holds only because its key is spelt differently from a link's filter (MOM834).
+MOM839 reports a requirement whose routes work, although no message may take them.
 
-For example, an entry of ``topics`` forbids ``plant/alarm/#`` at a broker, and a link forwards ``plant/alarms/#`` to it.
-This module repeats the check with each likely spelling, in normal operation and after a few failovers.
-
-Suggests other spellings for a key of ``topics``, based on the filters of the links.
-
-For example, the filter ``plant/alarms/#`` suggests that the key ``plant/alarm/#`` is mistyped.
+MOM834 reports a ``never`` that holds only because its key is spelt differently from a link's filter. For example, an
+entry of ``topics`` forbids ``plant/alarm/#`` at a broker, and a link forwards ``plant/alarms/#`` to it. The `Speller`
+suggests other spellings from the filters of the links. `mistyped_keys` repeats the check with each, in normal operation
+and after a few failovers.
 """
 
 from __future__ import annotations

@@ -1,9 +1,6 @@
-"""Checks that each required subscriber of a deployment gets its messages while no other one is connected.
+"""Reports the required subscribers of a deployment that get their messages only while another one is connected.
 
-The delivery check lets all subscribers create demand together. In the chain ``a → b → c``, in which a subscription
-travels over one link, a subscriber at ``b`` then draws the messages that ``c`` needs. Without it, ``c`` gets nothing.
-
-A *static* link forwards without a subscriber. The links before it see its subscription one link away.
+`momlint.prove.bridged.deliveries.lone_subscribers` has the search and an example.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Builds MOM819 for a copy that reaches a forbidden broker, and chooses the link to blame.
+"""Reports the violations of ``never`` (MOM819), and chooses the link to blame.
 
     links:
       - {from: control, to: pump, topics: [cmd]}
@@ -7,15 +7,11 @@
 A forged ``cmd`` from ``dmz`` crosses both links. If ``pump`` requires ``cmd`` from ``control``, the first link must
 keep the topic. So the finding is at the last link of the path that no required route needs for the forbidden topics.
 
-Reports the required routes that could only pass, or end at, a broker which ``never`` forbids.
+`without_contradictions` reports the required routes that could only pass, or end at, a forbidden broker. For example,
+``hr/#`` has ``never: [dmz]``, ``cloud`` subscribes to ``#``, and the only path to ``cloud`` passes ``dmz``. No filter
+can meet both requirements, so the finding points to the ``never``.
 
-For example, ``hr/#`` has ``never: [dmz]``, ``cloud`` subscribes to ``#``, and the only path to ``cloud`` passes
-``dmz``. No filter can meet both requirements, so the finding points to the ``never``.
-
-MOM819: reports a forbidden subject that a deployed JetStream stream shows to a broker under another subject.
-
-A stream sends its messages to a consumer on that consumer's inbox or delivery subject. If a leaf node connection admits
-that subject, a subscriber to it gets the messages, although the connection stops their own subject.
+`stream_leaks` reports a forbidden subject that a deployed JetStream stream shows to a broker under another subject.
 """
 
 from __future__ import annotations
@@ -48,21 +44,6 @@ from momlint.rules.bridged.wording import picked_addresses
 _MAX_ENTRIES, _MAX_PUBLISHERS = 4, 3
 #: For each broker, the arc by which a message first reaches it. That is None for the publisher's own broker.
 _Arrivals: TypeAlias = dict[int, int | None]
-
-
-def witness_of(net: BridgedNetwork, trip: Trip) -> Witness:
-    """Return the ends, the topic and the path of a copy."""
-    walk = (net.names[trip.source], *(net.names[net.arcs[step.arc].head] for step in trip.path))
-    return Witness(source=walk[0], destination=walk[-1], walk=walk, topic=net.language.text(trip.topic))
-
-
-def steps_of(net: BridgedNetwork, trip: Trip) -> list[RelatedDraft]:
-    """Locate the filter that forwards each hop of a copy."""
-    hops = ((net.arcs[step.arc], step.entry) for step in trip.path)
-    return [
-        RelatedDraft(arc.entries[entry].place, f"`{net.names[arc.tail]}` forwards it to `{net.names[arc.head]}`")
-        for arc, entry in hops
-    ]
 
 
 class LeakFindings:
@@ -109,6 +90,21 @@ class LeakFindings:
             anchor=None if position == len(steps) - 1 else steps[-1].place,
         )
         return with_forbidden_subscriber(draft, net, trip.requirement.topic, trip.source, trip.broker)
+
+
+def witness_of(net: BridgedNetwork, trip: Trip) -> Witness:
+    """Return the ends, the topic and the path of a copy."""
+    walk = (net.names[trip.source], *(net.names[net.arcs[step.arc].head] for step in trip.path))
+    return Witness(source=walk[0], destination=walk[-1], walk=walk, topic=net.language.text(trip.topic))
+
+
+def steps_of(net: BridgedNetwork, trip: Trip) -> list[RelatedDraft]:
+    """Locate the filter that forwards each hop of a copy."""
+    hops = ((net.arcs[step.arc], step.entry) for step in trip.path)
+    return [
+        RelatedDraft(arc.entries[entry].place, f"`{net.names[arc.tail]}` forwards it to `{net.names[arc.head]}`")
+        for arc, entry in hops
+    ]
 
 
 def _in_divided_cluster(net: BridgedNetwork, trip: Trip) -> Draft:

@@ -1,18 +1,4 @@
-"""The two stages that find the keys which check nothing, although their author expects them to.
-
-    brokers: [a]
-    topics:
-      orders: {publishers: [a], subscribers: [a], durable: true}
-
-    >>> idle = check_idle_keys(context, deliveries, earlier)
-    >>> [draft.code for draft in idle.drafts]  # No outage concerns a route within one broker.
-    ['MOM205']
-
-These keys are valid, and would have an effect if the file had a link, a cluster or a failure on their routes. An idle
-``durable`` gets a finding, since it is a requirement. The verdict lists an idle ``tolerate`` or ``replicas`` as not
-covered. `check_mistyped_keys` reports a ``never`` that holds only because its key has a typing error (MOM834).
-
-The stage that checks the required deliveries in normal operation.
+"""The stage that checks the required deliveries in normal operation.
 
     brokers: [a, b]
     links: [{from: a, to: b, topics: [stock]}]
@@ -27,10 +13,9 @@ The stage that checks the required deliveries in normal operation.
     (['orders'], 2)
 
 One search decides the entries of ``topics``. It finds undelivered messages (MOM803), forbidden ones (MOM819) and
-exceeded budgets. Another compares the lists ``subscriptions`` and ``publications``. The stage then reports single
-points of failure (MOM501), budgets that cannot fail (MOM603) and doubtful requirements (MOM839).
-
-Reports the subscriptions that get nothing, the expected topics that are lost, and the unreceived publications.
+exceeded budgets. Another compares the lists ``subscriptions`` and ``publications``. It finds the subscriptions that get
+nothing, the expected topics that are lost, and the unreceived publications. `check_doubts` then reports budgets that
+cannot fail (MOM603) and doubtful requirements (MOM839).
 """
 
 from __future__ import annotations

@@ -1,17 +1,10 @@
 """Reports subscriptions that published messages do not reach (MOM803), with one finding per cause.
 
-`requirement_findings` and `undelivered` find each `UndeliveredMessage`, with the configuration changes that would
-deliver it. This module groups the messages by their first change, and writes the findings.
+Each `UndeliveredMessage` comes with the configuration changes that would deliver it. `report` groups the messages by
+their first change, and writes the findings. A topic may also reach its subscriber's broker under a name that the
+subscriber does not read, such as ``east.orders``. `renaming_help` and `unread_name` explain that.
 
-Tells a baseline which topics of a wildcard entry a link blocks.
-
-Suppose that the entry ``plant/#`` loses ``plant/debug`` at a link, and a baseline accepts that. If the link later
-blocks ``plant/alarms`` too, the entry and its routes are the same. The baseline therefore keeps the link's filters, and
-this module looks for a topic that they forwarded and that the current filters block.
-
-Builds the help for a topic that reaches its subscriber under another name, such as ``east.orders``.
-
-Reports the entries of ``publications`` whose messages reach no subscription (MOM201).
+`unreceived_publications` reports the opposite: the entries of ``publications`` that reach no subscription (MOM201).
 """
 
 from __future__ import annotations
@@ -68,15 +61,6 @@ _LINK_KEYS = {"hops": "max_hops", "demand": "demand_hops", "filter": "topics"}
 _MAX_FINDINGS = 100
 
 
-@dataclass
-class _Cause:
-    """A location to change, with the messages that it blocks. Messages that need the fewest changes come first."""
-
-    kind: str
-    place: Place
-    missing: list[UndeliveredMessage] = field(default_factory=list)
-
-
 def report(outcomes: Outcomes, messages: Iterable[UndeliveredMessage]) -> Iterator[Draft]:
     """Yield MOM803 for each cause of some undelivered messages."""
     causes: dict[tuple[str, object], _Cause] = {}
@@ -87,6 +71,15 @@ def report(outcomes: Outcomes, messages: Iterable[UndeliveredMessage]) -> Iterat
     for cause in causes.values():
         cause.missing.sort(key=lambda message: len(message.changes or ()))
     yield from within_limit(outcomes.net, causes.values(), lambda cause: _draft(outcomes, cause.kind, cause))
+
+
+@dataclass
+class _Cause:
+    """A location to change, with the messages that it blocks. Messages that need the fewest changes come first."""
+
+    kind: str
+    place: Place
+    missing: list[UndeliveredMessage] = field(default_factory=list)
 
 
 def _cause(message: UndeliveredMessage) -> tuple[str, Place]:
@@ -411,7 +404,12 @@ def _related(outcomes: Outcomes, cause: _Cause, changes: Sequence[DeliveryChange
 
 
 class BlockedTopics(NamedTuple):
-    """The topics of an entry that one cause blocks at a link, in a form that a baseline can compare."""
+    """The topics of an entry that one cause blocks at a link, in a form that a baseline can compare.
+
+    Suppose that the entry ``plant/#`` loses ``plant/debug`` at a link, and a baseline accepts that. If the link later
+    blocks ``plant/alarms`` too, the entry and its routes are the same. The baseline therefore keeps the link's filters,
+    and momlint looks for a topic that they forwarded and that the current filters block.
+    """
 
     link: BlockingLink
     syntax: Syntax

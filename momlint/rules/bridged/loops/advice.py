@@ -3,11 +3,9 @@
 The search takes one remaining fault, tries each edit that interrupts it, and repeats until no fault remains. It prefers
 repairs in this order: the least traffic on the connections that lose something, the fewest edits, the fewest rerouted
 deliveries, the most standby addresses gained, and the finding's anchor (see `momlint.prove.bridged.loops.causes`).
-A hop limit on a full mesh comes before all of these.
 
-Proposes a hop limit of 1 as the repair for a loop in a full mesh of a topology file.
-
-Each broker of a full mesh reaches every other directly, so the limit ends the loop and keeps all links.
+For a full mesh in a topology file, a hop limit of 1 comes before all of these. Each broker of such a mesh reaches every
+other directly, so the limit ends the loop and keeps all links.
 """
 
 from __future__ import annotations

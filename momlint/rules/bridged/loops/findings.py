@@ -1,19 +1,20 @@
 """Reports the loops and duplicates of a bridged topology, with one finding per root cause.
 
+    brokers: [a, b]
+    links: [{from: a, to: b, id: there}, {from: b, to: a, id: back}]
+
+    >>> drafts, faults = loops(outcomes, adviser, Faults())
+    >>> [draft.code for draft in drafts], sorted(faults.looping)  # The messages of both brokers loop.
+    (['MOM801'], ['back', 'there'])
+
 Cycles or duplicates that share a connection count as one cause. The finding shows the shortest of them, and an
-`Adviser` adds the help line and the fix. A loop that the user has accepted stands for no other (see `accepted_loops`).
+`Adviser` adds the help line and the fix. A loop that the user has accepted stands for no other (see `AcceptedLoops`).
 
 Each finding names the entries of ``topics`` whose subscribers get its copies. An earlier finding covers a fault over
-its connections only if that fault affects no further entry (see `known_faults`).
+its connections only if that fault affects no further entry (see `Faults`).
 
-Reports the subscribers that read one message under several names (MOM804).
-
-The links deliver each name once, and other subscribers may need those names. So the finding is at the subscriber, and
-it has no automatic fix.
-
-Describes a loop or a duplicate for a baseline: its hops, its topics with their publisher, and its subscribers.
-
-The example topic of the finding would not do, because an unrelated filter can change it.
+A baseline records a fault by its hops, its topics with their publisher, and its subscribers. The example topic of the
+finding would not do, because an unrelated filter can change it.
 """
 
 from __future__ import annotations
@@ -81,6 +82,129 @@ _CONDUIT_HELP: Final = (
 
 #: Stands for the entry of a subscriber that this list states.
 _LISTED: Final = "subscriptions"
+
+
+def loops(outcomes: Outcomes, adviser: Adviser, known: Faults) -> tuple[list[Draft], Faults]:
+    """Return the MOM801 and MOM807 findings that the `known` faults do not cover, and all the faults known then."""
+    endless, growing = [], []
+    for analysed in outcomes.analysed:
+        outcome = analysed.class_outcome
+        if outcome.cycles or outcome.growth:
+            entries = endless_entries(outcomes.classes, *analysed)
+            subscribers = cache(partial(flooded_subscribers, outcomes, analysed, entries))
+            endless += [_Cycle(outcomes, analysed, steps, entries, subscribers) for steps in outcome.cycles]
+            if outcome.growth:
+                growing.append(_Cycle(outcomes, analysed, outcome.growth, entries, subscribers))
+    drafts, looping = _loop_findings(outcomes, adviser, endless, growing, known.looping)
+    shown = known.endless_entries | _entries_of(drafts)
+    # A growing loop covers an endless one over its connections, so each kind gets a pass of its own.
+    for hidden_endless, hidden_growing in (([], growing), (endless, [])):
+        further, _ = _loop_findings(
+            outcomes,
+            adviser,
+            [cycle for cycle in hidden_endless if not cycle.entries <= shown],
+            [cycle for cycle in hidden_growing if not cycle.entries <= shown],
+            known.refused,
+        )
+        drafts += further
+        shown |= _entries_of(further)
+    if outcomes.accepted_loops is None:
+        arcs = (arc for analysed in outcomes.analysed for arc in analysed.class_outcome.looping)
+        looping.update(outcomes.net.arcs[arc].connection for arc in arcs)
+    return drafts, known.joined(Faults(looping=frozenset(looping), endless_entries=shown))
+
+
+def duplicates(outcomes: Outcomes, adviser: Adviser, known: Faults) -> tuple[list[Draft], Faults]:
+    """Return the MOM804 findings that the `known` faults do not cover, and all the faults known then.
+
+    Paths that diverge over the same connections share a finding.
+    """
+    reported = known.looping | known.duplicating
+    causes: list[tuple[list[str], tuple[object, ...], Duplicate, int]] = []
+    groups = _Groups()
+    for analysed in outcomes.analysed:
+        for duplicate, copies, differing in new_duplicates(outcomes, analysed, known):
+            groups.join(differing)
+            rank = sum(map(len, duplicate.ways)), analysed.topic_class.origin, duplicate.spot[0]
+            causes.append((differing, rank, duplicate, copies))
+    by_root: dict[str, list[tuple[Duplicate, int]]] = {}
+    for differing, _, duplicate, copies in sorted(causes, key=lambda cause: cause[1]):
+        by_root.setdefault(groups.root(differing[0]), []).append((duplicate, copies))
+    trials = AnchorTrials(outcomes)
+    involved = {connection for differing, *_ in causes for connection in differing}
+    renamed = renamed_duplicates(outcomes, known, involved)
+
+    def describe(root: str) -> Draft:
+        group = by_root[root]
+        draft, anchor = _duplicate(outcomes, trials, group)
+        copy_paths = group[0][0].ways
+        own = {name for name in involved if groups.root(name) == root}
+        repeated = draft.repeated.union(*(renamed.entries.get(name, ()) for name in own))
+        draft = replace(draft, repeated=repeated, faults=[*draft.faults, *renamed.faults_over(own)])
+        connections = with_substitutes(outcomes.net, own)
+        remaining = partial(duplicate_paths, outcomes, connections, reported - own)
+        fault = ForwardingFault(
+            copy_paths, anchor, [duplicate.analysed.topic_class for duplicate, _ in group], remaining
+        )
+        return draft if _is_same_path(copy_paths) else adviser.advise(draft, fault)
+
+    drafts = [*within_limit(outcomes.net, by_root, describe)]
+    omitted = [duplicate for group in islice(by_root.values(), len(drafts), None) for duplicate, _ in group]
+    drafts = _with_entries(drafts, _refusing_entries(outcomes, omitted))
+    drafts = _with_entries([*drafts, *renamed.drafts], set[str]().union(*renamed.entries.values()))
+    found = Faults(duplicating=frozenset(involved | renamed.involved), duplicated_entries=_entries_of(drafts))
+    return drafts, known.joined(found)
+
+
+def guarded_loops(outcomes: Outcomes, adviser: Adviser, reported: Set[str], *, are_deliberate: bool) -> Iterator[Draft]:
+    """Yield MOM802 for cycles that only a hop limit, loop detection or deduplication ends.
+
+    Skip the connections in `reported`, which have a loop or a duplicate. If the cycles `are_deliberate`, because a
+    topology file states their guard, the findings are notes without a fix.
+
+    Three cases are intentional and are not reported:
+
+    - A visited set stops two brokers from echoing messages to each other.
+    - Both a hop limit and a visited set end the cycle, as in a federation ring.
+    - A limit on a dedicated hop counter ends the cycle, which is that protocol's only loop prevention.
+    """
+    net = outcomes.net
+    limited = any(arc.max_hops is not None for arc in net.arcs)
+    cycles: list[tuple[_Cycle, str]] = []
+    # If the visited set covers every broker, no message returns, regardless of hop limits.
+    if limited and None in net.identity and _may_loop_without_dedicated_limits(net):
+        for analysed in unguarded_classes(outcomes, hops=False, visited=True):
+            cycles += [(cycle, _HOP_LIMIT) for cycle in _guarded_cycles(outcomes, _HOP_LIMIT, analysed)]
+    if net.remembers and not _is_forest(net):
+        for analysed in unguarded_classes(outcomes, hops=True, visited=False):
+            cycles += [(cycle, _VISITED_SET) for cycle in _guarded_cycles(outcomes, _VISITED_SET, analysed)]
+    for analysed in outcomes.analysed:
+        cycles += [(_Cycle(outcomes, analysed, steps), _DEDUPLICATION) for steps in analysed.class_outcome.ended_cycles]
+    guard_of = {id(cycle): guard for cycle, guard in cycles}
+
+    def describe(group: Sequence[_Cycle]) -> Draft:
+        cycle, guard = group[0], guard_of[id(group[0])]
+        last = cycle.last()
+        draft = Draft(
+            "MOM802",
+            place_of(cycle.net, last),
+            phrase("guarded-loop", topic=cycle.topic, brokers=cycle.between, guard=_GUARD_NAMES[guard]),
+            help="keep the cycle and suppress this finding",
+            witness=Witness(walk=tuple(cycle.names), topic=cycle.topic),
+            related=cycle.related(last),
+            label="this closes the cycle",
+            data={"topic": cycle.topic, "guard": guard},
+        )
+        if guard != _DEDUPLICATION:
+            # The advice may move the finding. A note moves too, because suppressions are written at that place.
+            draft = adviser.advise(draft, _guarded_fault(outcomes, guard, group))
+        if not are_deliberate:
+            return draft
+        help_ = "keep the cycle if the brokers enforce this guard; otherwise remove one of its links"
+        return replace(draft, noted=True, help=help_, related=(), repair=None)
+
+    groups = _grouped([cycle for cycle, _ in cycles])
+    yield from within_limit(net, [group for group in groups if reported.isdisjoint(group[0].connections)], describe)
 
 
 class Adviser(Protocol):
@@ -220,36 +344,6 @@ def _grouped(cycles: Sequence[_Cycle]) -> list[list[_Cycle]]:
     for cycle in sorted(cycles, key=lambda member: member.rank):
         by_root.setdefault(groups.root(cycle.connections[0]), []).append(cycle)
     return list(by_root.values())
-
-
-def loops(outcomes: Outcomes, adviser: Adviser, known: Faults) -> tuple[list[Draft], Faults]:
-    """Return the MOM801 and MOM807 findings that the `known` faults do not cover, and all the faults known then."""
-    endless, growing = [], []
-    for analysed in outcomes.analysed:
-        outcome = analysed.class_outcome
-        if outcome.cycles or outcome.growth:
-            entries = endless_entries(outcomes.classes, *analysed)
-            subscribers = cache(partial(flooded_subscribers, outcomes, analysed, entries))
-            endless += [_Cycle(outcomes, analysed, steps, entries, subscribers) for steps in outcome.cycles]
-            if outcome.growth:
-                growing.append(_Cycle(outcomes, analysed, outcome.growth, entries, subscribers))
-    drafts, looping = _loop_findings(outcomes, adviser, endless, growing, known.looping)
-    shown = known.endless_entries | _entries_of(drafts)
-    # A growing loop covers an endless one over its connections, so each kind gets a pass of its own.
-    for hidden_endless, hidden_growing in (([], growing), (endless, [])):
-        further, _ = _loop_findings(
-            outcomes,
-            adviser,
-            [cycle for cycle in hidden_endless if not cycle.entries <= shown],
-            [cycle for cycle in hidden_growing if not cycle.entries <= shown],
-            known.refused,
-        )
-        drafts += further
-        shown |= _entries_of(further)
-    if outcomes.accepted_loops is None:
-        arcs = (arc for analysed in outcomes.analysed for arc in analysed.class_outcome.looping)
-        looping.update(outcomes.net.arcs[arc].connection for arc in arcs)
-    return drafts, known.joined(Faults(looping=frozenset(looping), endless_entries=shown))
 
 
 def _entries_of(drafts: Iterable[Draft]) -> frozenset[str]:
@@ -396,57 +490,6 @@ def _growth_help(cycle: _Cycle) -> str:
     return "narrow the filter so that it does not match topics that were already remapped"
 
 
-def guarded_loops(outcomes: Outcomes, adviser: Adviser, reported: Set[str], *, are_deliberate: bool) -> Iterator[Draft]:
-    """Yield MOM802 for cycles that only a hop limit, loop detection or deduplication ends.
-
-    Skip the connections in `reported`, which have a loop or a duplicate. If the cycles `are_deliberate`, because a
-    topology file states their guard, the findings are notes without a fix.
-
-    Three cases are intentional and are not reported:
-
-    - A visited set stops two brokers from echoing messages to each other.
-    - Both a hop limit and a visited set end the cycle, as in a federation ring.
-    - A limit on a dedicated hop counter ends the cycle, which is that protocol's only loop prevention.
-    """
-    net = outcomes.net
-    limited = any(arc.max_hops is not None for arc in net.arcs)
-    cycles: list[tuple[_Cycle, str]] = []
-    # If the visited set covers every broker, no message returns, regardless of hop limits.
-    if limited and None in net.identity and _may_loop_without_dedicated_limits(net):
-        for analysed in unguarded_classes(outcomes, hops=False, visited=True):
-            cycles += [(cycle, _HOP_LIMIT) for cycle in _guarded_cycles(outcomes, _HOP_LIMIT, analysed)]
-    if net.remembers and not _is_forest(net):
-        for analysed in unguarded_classes(outcomes, hops=True, visited=False):
-            cycles += [(cycle, _VISITED_SET) for cycle in _guarded_cycles(outcomes, _VISITED_SET, analysed)]
-    for analysed in outcomes.analysed:
-        cycles += [(_Cycle(outcomes, analysed, steps), _DEDUPLICATION) for steps in analysed.class_outcome.ended_cycles]
-    guard_of = {id(cycle): guard for cycle, guard in cycles}
-
-    def describe(group: Sequence[_Cycle]) -> Draft:
-        cycle, guard = group[0], guard_of[id(group[0])]
-        last = cycle.last()
-        draft = Draft(
-            "MOM802",
-            place_of(cycle.net, last),
-            phrase("guarded-loop", topic=cycle.topic, brokers=cycle.between, guard=_GUARD_NAMES[guard]),
-            help="keep the cycle and suppress this finding",
-            witness=Witness(walk=tuple(cycle.names), topic=cycle.topic),
-            related=cycle.related(last),
-            label="this closes the cycle",
-            data={"topic": cycle.topic, "guard": guard},
-        )
-        if guard != _DEDUPLICATION:
-            # The advice may move the finding. A note moves too, because suppressions are written at that place.
-            draft = adviser.advise(draft, _guarded_fault(outcomes, guard, group))
-        if not are_deliberate:
-            return draft
-        help_ = "keep the cycle if the brokers enforce this guard; otherwise remove one of its links"
-        return replace(draft, noted=True, help=help_, related=(), repair=None)
-
-    groups = _grouped([cycle for cycle, _ in cycles])
-    yield from within_limit(net, [group for group in groups if reported.isdisjoint(group[0].connections)], describe)
-
-
 def _guarded_cycles(outcomes: Outcomes, guard: str, analysed: AnalysedClass) -> Iterator[_Cycle]:
     """Yield the unintended loops that would occur without one kind of loop prevention."""
     for steps in (*analysed.class_outcome.cycles, *analysed.class_outcome.ended_cycles):
@@ -490,48 +533,6 @@ def _has_dedicated_limit(net: BridgedNetwork, arc: Arc) -> bool:
 def _is_queue_federation(cycle: _Cycle) -> bool:
     """Return whether the cycle consists of federated queues, which move messages and do not copy them."""
     return cycle.net.language.facts.has_exchanges and cycle.topic.startswith(DEFAULT_EXCHANGE)
-
-
-def duplicates(outcomes: Outcomes, adviser: Adviser, known: Faults) -> tuple[list[Draft], Faults]:
-    """Return the MOM804 findings that the `known` faults do not cover, and all the faults known then.
-
-    Paths that diverge over the same connections share a finding.
-    """
-    reported = known.looping | known.duplicating
-    causes: list[tuple[list[str], tuple[object, ...], Duplicate, int]] = []
-    groups = _Groups()
-    for analysed in outcomes.analysed:
-        for duplicate, copies, differing in new_duplicates(outcomes, analysed, known):
-            groups.join(differing)
-            rank = sum(map(len, duplicate.ways)), analysed.topic_class.origin, duplicate.spot[0]
-            causes.append((differing, rank, duplicate, copies))
-    by_root: dict[str, list[tuple[Duplicate, int]]] = {}
-    for differing, _, duplicate, copies in sorted(causes, key=lambda cause: cause[1]):
-        by_root.setdefault(groups.root(differing[0]), []).append((duplicate, copies))
-    trials = AnchorTrials(outcomes)
-    involved = {connection for differing, *_ in causes for connection in differing}
-    renamed = renamed_duplicates(outcomes, known, involved)
-
-    def describe(root: str) -> Draft:
-        group = by_root[root]
-        draft, anchor = _duplicate(outcomes, trials, group)
-        copy_paths = group[0][0].ways
-        own = {name for name in involved if groups.root(name) == root}
-        repeated = draft.repeated.union(*(renamed.entries.get(name, ()) for name in own))
-        draft = replace(draft, repeated=repeated, faults=[*draft.faults, *renamed.faults_over(own)])
-        connections = with_substitutes(outcomes.net, own)
-        remaining = partial(duplicate_paths, outcomes, connections, reported - own)
-        fault = ForwardingFault(
-            copy_paths, anchor, [duplicate.analysed.topic_class for duplicate, _ in group], remaining
-        )
-        return draft if _is_same_path(copy_paths) else adviser.advise(draft, fault)
-
-    drafts = [*within_limit(outcomes.net, by_root, describe)]
-    omitted = [duplicate for group in islice(by_root.values(), len(drafts), None) for duplicate, _ in group]
-    drafts = _with_entries(drafts, _refusing_entries(outcomes, omitted))
-    drafts = _with_entries([*drafts, *renamed.drafts], set[str]().union(*renamed.entries.values()))
-    found = Faults(duplicating=frozenset(involved | renamed.involved), duplicated_entries=_entries_of(drafts))
-    return drafts, known.joined(found)
 
 
 def _refusing_entries(outcomes: Outcomes, duplicates: Iterable[Duplicate]) -> frozenset[str]:
@@ -632,7 +633,11 @@ class RenamedDuplicates(NamedTuple):
 
 
 def renamed_duplicates(outcomes: Outcomes, known: Faults, covered: Set[str]) -> RenamedDuplicates:
-    """Return the findings that the `known` faults do not cover. The caller has one for each `covered` connection."""
+    """Return the findings that the `known` faults do not cover. The caller has one for each `covered` connection.
+
+    The links deliver each name once, and other subscribers may need those names. So the finding is at the subscriber,
+    and it has no automatic fix.
+    """
     net, reported = outcomes.net, known.looping | known.duplicating
     duplicates = []
     faults: dict[str, list[TopicRoutes]] = defaultdict(list)
