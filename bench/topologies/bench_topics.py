@@ -152,7 +152,7 @@ def _seconds_to_send(file: Path) -> float:
     from momlint.checking.reading import open_bytes
     from momlint.model.bridged.form import net_of
     from momlint.run.workers.pool import packed, unpacked
-    from momlint.source.collector import collector_paused
+    from momlint.source.garbage_collector import collector_paused
 
     with collector_paused():
         (loaded,) = open_bytes(file.read_bytes(), str(file), Access.of(str(file))).topologies

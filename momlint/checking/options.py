@@ -24,8 +24,7 @@ from momlint.source.workspace import RenderSettings, Workspace
 if TYPE_CHECKING:
     from momlint.findings.catalogue import Rule
     from momlint.model.custom_rules.records import CustomRule
-    from momlint.source.given_tables import GivenTable
-    from momlint.source.parquet_table import ParquetTable
+    from momlint.source.parquet_table import GivenTable, ParquetTable
 
 
 #: The name under which standard input is reported.

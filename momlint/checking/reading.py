@@ -24,10 +24,10 @@ from momlint.model.topology.load import LoadedTopology, load_source, read_withou
 from momlint.model.units import Unit
 from momlint.readers import interface
 from momlint.source import Document, Source
-from momlint.source.nodes import MappingEntry, MappingNode
 from momlint.source.patching import Patches
-from momlint.source.readers import Reader, read_any
+from momlint.source.reader import Reader, read_any
 from momlint.source.workspace import Workspace
+from momlint.source.yaml_nodes import MappingEntry, MappingNode
 
 _COMMA: Final = re.compile(r"\s*,")
 

@@ -70,7 +70,7 @@ def _parts(topology: str, workspace: Workspace) -> list[str]:
                 opened = preview_topology(topology, workspace)
         except LargeTables:
             from momlint.model.topology.named_files import includes_and_tables
-            from momlint.source.readers import read_any
+            from momlint.source.reader import read_any
 
             access = workspace.topology_access(topology)
             if (named := includes_and_tables(read_any(access.read(topology), topology), access)) is not None:

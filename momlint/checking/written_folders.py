@@ -24,7 +24,7 @@ from momlint.model.topology.digest import digest_of_design
 from momlint.model.topology.load import Loader, read_without_tables
 from momlint.model.units import Deployment, Unit
 from momlint.model.written_files import LIST_FILE, FileList, read_list
-from momlint.source.readers import read_any
+from momlint.source.reader import read_any
 from momlint.source.workspace import attempt
 
 

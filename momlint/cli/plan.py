@@ -37,10 +37,8 @@ from momlint.run import settings
 from momlint.run.options import ReadingOptions
 from momlint.source import Document, MappingNode, read_source
 from momlint.source.comments import Comments
-from momlint.source.editing import put_section
-from momlint.source.nodes import MappingEntry, ScalarNode, SequenceNode
-from momlint.source.patching import Patches, Unpatchable
-from momlint.source.regions import DocumentRegion
+from momlint.source.patching import Patches, Unpatchable, put_section
+from momlint.source.yaml_nodes import DocumentRegion, MappingEntry, ScalarNode, SequenceNode
 
 if TYPE_CHECKING:
     from momlint.findings import Report

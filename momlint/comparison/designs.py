@@ -20,7 +20,7 @@ from momlint.model.opened import Opened, without_included
 from momlint.model.topology.load import LoadedTopology, read_without_tables
 from momlint.model.units import Unit
 from momlint.source.decoding import as_utf8
-from momlint.source.readers import read_any
+from momlint.source.reader import read_any
 from momlint.source.revisions.git import relative_name
 from momlint.source.revisions.hunks import ChangedTexts
 from momlint.source.workspace import Workspace, attempt

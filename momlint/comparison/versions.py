@@ -18,9 +18,9 @@ from momlint.findings import RENAMED_RULES, Finding, Position, Related, Span
 from momlint.model.network.comments import suppressions_of
 from momlint.model.opened import Opened
 from momlint.model.units import Unit
+from momlint.source.comments import Suppression
 from momlint.source.decoding import Text
 from momlint.source.revisions.hunks import LineBlock, line_blocks
-from momlint.source.suppressions import Suppression
 
 if TYPE_CHECKING:
     from momlint.checking.options import Options

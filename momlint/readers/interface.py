@@ -21,8 +21,8 @@ from momlint.model.units import Deployment, Unit
 from momlint.readers.inputs.discovery.discover import STDIN
 from momlint.readers.inputs.discovery.written_folders import written_folders as written_folders  # noqa: PLC0414
 from momlint.readers.inputs.kinds import IGNORED, TOPOLOGY, classify, has_topology_name, kind_of_named
-from momlint.source.collector import collector_paused
 from momlint.source.decoding import as_utf8
+from momlint.source.garbage_collector import collector_paused
 from momlint.source.workspace import ReadTimeout, Workspace, attempt
 
 if TYPE_CHECKING:

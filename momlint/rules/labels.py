@@ -27,7 +27,7 @@ from momlint.model.topology.label_slips import SlipIndex
 from momlint.model.topology.sections.selector_text import ATTRIBUTE
 from momlint.model.topology.short_forms.cell_spellings import folded, loose_forms, visible
 from momlint.model.topology.written_nodes import label_place
-from momlint.source.nodes import MappingNode, Node, ScalarNode, SequenceNode
+from momlint.source.yaml_nodes import MappingNode, Node, ScalarNode, SequenceNode
 
 if TYPE_CHECKING:
     from momlint.model.custom_rules.records import CustomRule, RuleLabel

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import listed
 from momlint.model.topology.named_files import UsedTable, used_tables
-from momlint.source.readers import read_any
+from momlint.source.reader import read_any
 from momlint.source.workspace import attempt
 
 if TYPE_CHECKING:
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
     from momlint.checking import Options
     from momlint.run.workers.spark import OnSpark
-    from momlint.source.given_tables import GivenTable
+    from momlint.source.parquet_table import GivenTable
 
 
 def read_given_tables(

@@ -414,7 +414,7 @@ def variables_of(settings: Config, files: Sequence[str], assignments: Sequence[s
     where = f"{settings.file}: vars"
     values = {_variable_key(name, settings.base, where): value for name, value in settings.vars}
     for file in files:
-        from momlint.source.env_variables import parse_env
+        from momlint.source.env_files import parse_env
 
         try:
             parsed, invalid = parse_env(read_regular(file))

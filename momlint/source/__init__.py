@@ -7,12 +7,21 @@ them.
 - Records that the products fill and the checks read: `choices`, `clients`, `durability`, `gaps`, `inlets` and `stores`.
 """
 
-from momlint.source.inside import inside
-from momlint.source.nodes import Document, Located, MappingEntry, MappingNode, Node, ScalarNode, SequenceNode, Tree
+from momlint.source.comments import Suppression
 from momlint.source.reader import Source, read_source
-from momlint.source.regions import ReadingLimits
-from momlint.source.scalars import ScalarValue
-from momlint.source.suppressions import Suppression
+from momlint.source.yaml_nodes import (
+    Document,
+    Located,
+    MappingEntry,
+    MappingNode,
+    Node,
+    ReadingLimits,
+    ScalarNode,
+    ScalarValue,
+    SequenceNode,
+    Tree,
+    inside,
+)
 
 __all__ = [
     "Document",

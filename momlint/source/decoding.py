@@ -2,6 +2,8 @@
 
 `json.detect_encoding` alone selects UTF-8, UTF-16 or UTF-32, from the first four bytes. JSON and YAML 1.2 have the
 same rules for that. `momlint.readers.products.text` adds what a broker does differently, such as reading Latin-1.
+
+Shortens source text for use in messages.
 """
 
 from __future__ import annotations
@@ -46,6 +48,8 @@ _CONTROL_NAMES = {
     0x1B: "escape",
     0x7F: "delete",
 }
+
+_LONGEST_EXCERPT = 40
 
 
 class Text:
@@ -247,3 +251,10 @@ def _find_forbidden(decoded: str, data: bytes, encoding: str) -> Callable[[Text]
         )
 
     return build
+
+
+def excerpt(text: str) -> str:
+    """Return `text` as one printable line of at most 40 characters."""
+    shown = "".join(character if character.isprintable() else " " for character in text[: _LONGEST_EXCERPT * 2]).strip()
+    shown = " ".join(shown.split())
+    return shown if len(shown) <= _LONGEST_EXCERPT else shown[: _LONGEST_EXCERPT - 1] + "…"

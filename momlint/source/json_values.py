@@ -7,8 +7,7 @@ import re
 from typing import NoReturn
 
 from momlint.base.phrasing import phrase
-from momlint.source.slicing import Slicer
-from momlint.source.values import Invalid, Scalar, Table, Value
+from momlint.source.values import Invalid, Scalar, Slicer, Table, Value
 
 #: Limits of one text.
 MAX_VALUES = 500_000

@@ -1,19 +1,25 @@
-"""Reads YAML bytes into documents with source positions. Invalid input produces problems, never an exception."""
+"""Selects a reader by file extension, with YAML as the default, and caches parsed files.
+
+Every reader returns a `momlint.source.Source`, so later stages are independent of the format. Invalid input is reported
+in `Source.problems`.
+
+Reads YAML bytes into documents with source positions. Invalid input produces problems, never an exception.
+"""
 
 from __future__ import annotations
 
 import bisect
-from collections.abc import Sequence
+from collections import OrderedDict
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from typing import TypeAlias
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Position, Problem, Span
-from momlint.source.collector import collector_paused
-from momlint.source.comments import Comments
+from momlint.source.comments import Comments, Suppression, find_suppressions
 from momlint.source.decoding import Text, decode
-from momlint.source.nodes import Document, Tree
-from momlint.source.regions import DocumentRegion, ReadingLimits
-from momlint.source.suppressions import Suppression, find_suppressions
+from momlint.source.garbage_collector import collector_paused
+from momlint.source.yaml_nodes import Document, DocumentRegion, ReadingLimits, Tree
 
 _DEFAULT_LIMITS = ReadingLimits()
 
@@ -44,13 +50,72 @@ class Source:
         return self._text.text
 
 
+#: Parses a file, given its content and name. It must not raise on invalid content.
+Reader: TypeAlias = Callable[[bytes, str], Source]
+
+#: Readers by lower-case extension, including the dot. The longest match wins, and YAML is the default.
+READERS: dict[str, Reader] = {}
+
+
+def read_any(data: bytes, file: str) -> Source:
+    """Parse a file with the reader for its extension."""
+    reader = _reader_of(file)
+    return read_source(data, file) if reader is None else reader(data, file)
+
+
+def _reader_of(file: str) -> Reader | None:
+    """Return the reader registered for a file's extension, or None for YAML."""
+    name = file.lower()
+    ending = max((extension for extension in READERS if name.endswith(extension)), key=len, default=None)
+    return None if ending is None else READERS[ending]
+
+
+@dataclass(slots=True)
+class _Read:
+    """A file's latest content and parse result."""
+
+    data: bytes
+    source: Source
+
+
+class Readings:
+    """A caching `Reader` for files that are being edited.
+
+    It returns the same object for unchanged content, so callers must not modify sources. It is thread-safe and may be
+    interrupted at any point. It keeps the most recently parsed files, up to `most` bytes of input. A parsed file takes
+    about twenty times its size in memory.
+    """
+
+    def __init__(self, most: int = 5_000_000) -> None:
+        self._most = most
+        self._read: OrderedDict[str, _Read] = OrderedDict()
+
+    def __call__(self, data: bytes, file: str) -> Source:
+        before = self._read.get(file)
+        if before is not None and before.data == data:
+            return before.source
+        source = read_any(data, file)
+        self._keep(file, _Read(data, source))
+        return source
+
+    def _keep(self, file: str, read: _Read) -> None:
+        # Copy and swap, so that other threads see either the old or the new cache.
+        kept = OrderedDict(self._read)
+        kept[file] = read
+        kept.move_to_end(file)
+        size = sum(len(entry.data) for entry in kept.values())
+        while size > self._most and len(kept) > 1:
+            size -= len(kept.popitem(last=False)[1].data)
+        self._read = kept
+
+
 def read_source(data: bytes, file: str = "<input>", *, limits: ReadingLimits = _DEFAULT_LIMITS) -> Source:
     """Parse a YAML file.
 
     Invalid YAML and exceeded limits are reported as MOM101, duplicate keys as MOM103, and unrendered templates as
     MOM107. An unreadable document does not affect the others. Raises `MomlintError` only if PyYAML lacks libyaml.
     """
-    from momlint.source.composing import compose
+    from momlint.source.yaml_parser import compose
 
     text, problems, is_text = decode(data)
     if not is_text:
@@ -76,7 +141,7 @@ def _find_templates(
     text: Text, comments: Comments, regions: Sequence[DocumentRegion]
 ) -> tuple[set[int], list[Problem]]:
     """Return the indices of the documents that contain template placeholders, and a problem for the first one."""
-    from momlint.source.excerpts import excerpt
+    from momlint.source.decoding import excerpt
     from momlint.source.placeholders import find_placeholders
 
     placeholders, indices = [], set()

@@ -9,7 +9,7 @@ from typing import NamedTuple, TypeAlias
 
 from momlint.findings import Span
 from momlint.source.csv_text import column_key
-from momlint.source.nodes import MappingNode, Node
+from momlint.source.yaml_nodes import MappingNode, Node
 
 #: A literal text, which may be empty, or a list of values and ranges.
 Cell: TypeAlias = str | tuple[str, ...]

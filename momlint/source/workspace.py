@@ -15,8 +15,7 @@ from momlint.base.phrasing import phrase
 from momlint.base.read_cache import Parsed, once_per_run, real_path
 
 if TYPE_CHECKING:
-    from momlint.source.given_tables import GivenTable
-    from momlint.source.parquet_table import ParquetTable
+    from momlint.source.parquet_table import GivenTable, ParquetTable
     from momlint.source.values import Table
 
 T = TypeVar("T")

@@ -11,8 +11,8 @@ reported_by:
   - readers/products/rabbitmq/syntax/json_syntax.py
   - readers/products/xml_syntax.py
   - source/decoding.py
-  - source/regions.py
-  - source/syntax.py
+  - source/yaml_errors.py
+  - source/yaml_nodes.py
 traits:
   leaves_input_unread: true
   is_syntax_error: true

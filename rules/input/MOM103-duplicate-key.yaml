@@ -10,7 +10,7 @@ reported_by:
   - model/topology/short_forms/members.py
   - model/topology/short_forms/shapes.py
   - prove/interface.py
-  - source/expanding.py
+  - source/yaml_parser.py
 traits:
   invalidates_correction: true
 verdict:

@@ -11,7 +11,7 @@ from momlint.checking import Options, lint_unit, merge
 from momlint.findings import Position, Problem, Span
 from momlint.source import MappingNode, Node, ScalarNode, SequenceNode, Source, Tree
 from momlint.source.decoding import Text, decode
-from momlint.source.readers import READERS
+from momlint.source.reader import READERS
 
 
 class Json:
@@ -49,7 +49,7 @@ class Json:
 
 
 def read_json(data: bytes, file: str) -> Source:
-    """Parse JSON into a `Source` (see `momlint.source.readers.Reader`)."""
+    """Parse JSON into a `Source` (see `momlint.source.reader.Reader`)."""
     text, problems, _ = decode(data)
     try:
         json.loads(text.text)

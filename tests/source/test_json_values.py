@@ -6,8 +6,8 @@ import random
 import pytest
 
 from momlint.source.json_values import parse_json
-from momlint.source.value_parsing import parse
 from momlint.source.values import InterpolationEdit, Invalid, Table
+from momlint.source.yaml_values import parse
 from tests.source.reading import whole
 
 

@@ -7,8 +7,7 @@ from pathlib import Path
 import pytest
 
 from momlint.base.access import Access, Refused
-from momlint.source.parquet_files import InvalidParquet
-from momlint.source.parquet_table import ParquetReader
+from momlint.source.parquet_table import InvalidParquet, ParquetReader
 from tests.source.parquet_folders import FOLDERS, write_parts
 
 pyarrow, parquet = pytest.importorskip("pyarrow"), pytest.importorskip("pyarrow.parquet")

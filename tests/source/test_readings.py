@@ -1,6 +1,6 @@
 """Tests the cache of parsed files."""
 
-from momlint.source.readers import Readings
+from momlint.source.reader import Readings
 
 DATA = b"momlint: 1\nbrokers: [a, b]\n"
 

@@ -4,7 +4,7 @@ import subprocess
 
 import pytest
 
-from momlint.source.template_variables import expand, unknown_names
+from momlint.source.placeholders import expand, unknown_names
 
 
 @pytest.mark.parametrize("value", ["", "yes"])

@@ -23,9 +23,9 @@ from momlint.findings import Position, Span
 from momlint.findings.root_causes import TextEdit
 from momlint.source import Document, Source, Tree, read_source
 from momlint.source.decoding import LINE_BREAK, Text
-from momlint.source.nodes import AliasUse, MappingNode, Node, ScalarNode, SequenceNode
 from momlint.source.patching import has_anchor, has_comment
-from momlint.source.readers import read_any
+from momlint.source.reader import read_any
+from momlint.source.yaml_nodes import AliasUse, MappingNode, Node, ScalarNode, SequenceNode
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology

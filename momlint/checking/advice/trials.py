@@ -45,7 +45,7 @@ from momlint.prove.interface import FleetServices
 from momlint.prove.options import size_of
 from momlint.readers.inputs.kinds import TOPOLOGY
 from momlint.rules.analysers import complete
-from momlint.source.readers import Reader, read_any
+from momlint.source.reader import Reader, read_any
 from momlint.source.workspace import ReadTimeout, Workspace
 
 if TYPE_CHECKING:

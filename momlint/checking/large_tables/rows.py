@@ -38,10 +38,8 @@ from momlint.model.topology.short_forms.row_tables import WrittenEntry, wanted_c
 from momlint.model.topology.table_layout import Layout, layout_of
 from momlint.prove.bridged.reductions.topics import why_topics_mix
 from momlint.source.csv_table import MAYBE_THOUSANDS, WantedColumns
-from momlint.source.given_tables import GivenTable
 from momlint.source.large_tables import CsvPart, LargeCsv, LargeParquet, LargeTable, TablePart, masked_lines
-from momlint.source.parquet_files import InvalidParquet, is_parquet
-from momlint.source.parquet_table import ParquetReader, ParquetTable
+from momlint.source.parquet_table import GivenTable, InvalidParquet, ParquetReader, ParquetTable, is_parquet
 from momlint.source.tables import RowBatch, columns_named
 
 if TYPE_CHECKING:

@@ -19,7 +19,7 @@ from momlint.findings.masking import mask
 from momlint.readers.products.mqtt.samples import SAMPLE
 from momlint.source.placeholders import find_placeholders
 from momlint.source.quoting import yaml_list, yaml_name
-from momlint.source.scalars import resolve_plain
+from momlint.source.yaml_nodes import resolve_plain
 
 #: The parts of a broker's name that its topics may repeat, each with the variable for it. The first is preferred.
 _PARTS = (("{n}", r"\d+"), ("{site}", r"[^\W_]+"), ("{site}", r"(?<=[-_])[^./]+"), ("{site}", r"[^./]+"))

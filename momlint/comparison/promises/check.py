@@ -53,11 +53,11 @@ from momlint.model.written_files import COMPOSE_FILE, LIST_FILE
 from momlint.readers.inputs.discovery.discover import kind_on_disk
 from momlint.readers.inputs.kinds import TOPOLOGY
 from momlint.source import Source
-from momlint.source.nodes import ScalarNode
-from momlint.source.readers import read_any
+from momlint.source.reader import read_any
 from momlint.source.revisions.git import relative_name
 from momlint.source.revisions.hunks import ChangedTexts, Hunk, applied, parts_of, word_edits
 from momlint.source.workspace import Workspace, attempt
+from momlint.source.yaml_nodes import ScalarNode
 
 _CODE: Final = "MOM857"
 _WITHOUT_COMMENTS: Final = (".csv", ".tsv")

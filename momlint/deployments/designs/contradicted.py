@@ -14,7 +14,7 @@ from momlint.deployments.designs.context import DIFFERS, Difference, Sides
 from momlint.findings import Draft, Finding, Severity
 from momlint.findings.settings import Setting
 from momlint.plan.backlogs import CONDITION as BACKLOG_LIMITS
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 if TYPE_CHECKING:
     from momlint.model.facts.stores import Location

@@ -8,7 +8,7 @@ from typing import NamedTuple
 from urllib.parse import unquote
 
 from momlint.model.network.locations import At
-from momlint.source.template_variables import PLACEHOLDER
+from momlint.source.placeholders import PLACEHOLDER
 
 #: Replaces the characters of a placeholder, so that its punctuation does not split the address.
 _MASK = "\0"

@@ -5,9 +5,8 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterator
 
-from momlint.source.comments import Comments
+from momlint.source.comments import Comments, Suppression, find_suppressions
 from momlint.source.decoding import Text
-from momlint.source.suppressions import Suppression, find_suppressions
 
 
 class LineComments(Comments):

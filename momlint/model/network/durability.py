@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from momlint.base.phrasing import phrase
 from momlint.model.facts.durability import KEPT, Durability, LinkDurability, worst
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 if TYPE_CHECKING:
     from momlint.model.network.broker import BrokerView

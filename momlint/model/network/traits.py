@@ -15,7 +15,7 @@ from momlint.model.network.locations import At
 from momlint.model.network.model import Route
 from momlint.model.network.network import Network
 from momlint.source.gaps import Effect, has_effect, is_unread
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 _TLS_SCHEME: Final = re.compile(r"[\w+-]*(?:ssl|tls|quic|amqps|mqtts|wss|https)[\w+-]*://", re.IGNORECASE)
 _LOGIN: Final = re.compile(r"(?<=://)[^/@]+@")

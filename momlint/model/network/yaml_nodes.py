@@ -8,7 +8,7 @@ from typing import Any
 
 from momlint.model.network.locations import TOP, At
 from momlint.source import MappingNode, Node, ScalarNode, SequenceNode
-from momlint.source.nodes import GeneratedMapping
+from momlint.source.yaml_nodes import GeneratedMapping
 
 
 class PositionedValue:

@@ -28,7 +28,7 @@ from momlint.model.topology.files import is_address
 from momlint.model.topology.resolved import Topology
 from momlint.source import Source
 from momlint.source.decoding import decode
-from momlint.source.rows import RowsDocument
+from momlint.source.row_locations import RowsDocument
 
 if TYPE_CHECKING:
     from momlint.model.topology import LoadedTopology

@@ -20,7 +20,7 @@ from momlint.model.routed.excerpt import BlockReport
 from momlint.model.topology.resolution.recovery_arrays import RouteArrays
 from momlint.model.topology.resolution.recovery_patterns import PatternRows
 from momlint.model.topology.resolved_tables import RecoveryRow
-from momlint.source.rows import row_place, table_place
+from momlint.source.row_locations import row_place, table_place
 
 
 @dataclass(frozen=True, slots=True)

@@ -17,7 +17,7 @@ from momlint.model.topology.load import LoadedTopology, Loader, read_without_tab
 from momlint.model.topology.named_files import files_of_table
 from momlint.model.topology.short_forms.detecting import entries_with_tables
 from momlint.source.decoding import as_utf8
-from momlint.source.nodes import MappingNode, Node, ScalarNode
+from momlint.source.yaml_nodes import MappingNode, Node, ScalarNode
 
 #: These keys only steer `check`, and change no written file.
 _OF_CHECKS: Final = frozenset({"deployment", "design", "ignore", "changes"})

@@ -12,7 +12,7 @@ from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place
 from momlint.model.facts.syntaxes import SYNTAXES
 from momlint.model.topology.short_forms.empty_entries import empty_requirement
-from momlint.source.nodes import MappingNode, Node, ScalarNode, SequenceNode
+from momlint.source.yaml_nodes import MappingNode, Node, ScalarNode, SequenceNode
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology

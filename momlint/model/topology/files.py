@@ -9,7 +9,7 @@ from collections.abc import Callable, Sequence
 from momlint.base.access import Access
 from momlint.base.escaping import plain_path
 from momlint.source import Source
-from momlint.source.readers import read_any
+from momlint.source.reader import read_any
 
 _MAGIC = frozenset("*?[")
 _ADDRESS = re.compile(r"[A-Za-z][A-Za-z0-9+.-]*://")

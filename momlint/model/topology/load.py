@@ -47,7 +47,7 @@ from momlint.model.topology.short_forms.products import expand_product
 from momlint.model.topology.spellings import SECTION_OF_BROKER_KEY
 from momlint.model.topology.validation.validate import ValidatedDocument, changed, check_kinds
 from momlint.source import Document, Source
-from momlint.source.collector import collector_paused
+from momlint.source.garbage_collector import collector_paused
 
 if TYPE_CHECKING:
     from momlint.model.topology.model import BrokerEntry, TopologyFile

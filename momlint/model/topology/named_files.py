@@ -13,8 +13,8 @@ from momlint.model.topology.sections.failures_model import RecoveryFileEntry
 from momlint.model.topology.short_forms.detecting import entries_with_tables
 from momlint.model.topology.short_forms.row_tables import TableFiles, wanted_columns
 from momlint.source import Source
-from momlint.source.collector import collector_paused
-from momlint.source.parquet_files import InvalidParquet, is_parquet, parquet_files
+from momlint.source.garbage_collector import collector_paused
+from momlint.source.parquet_table import InvalidParquet, is_parquet, parquet_files
 
 
 def files_of_table(path: str, access: Access) -> list[str]:

@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 from momlint.findings import Place, Span
 from momlint.model.topology.short_forms.broker_lists import broker_lists
 from momlint.model.topology.spellings import SCENARIO_KEYS, scenario_key
-from momlint.source.nodes import MappingNode, Node, ScalarNode, SequenceNode
 from momlint.source.patching import Patches, Unpatchable, item_at
+from momlint.source.yaml_nodes import MappingNode, Node, ScalarNode, SequenceNode
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology

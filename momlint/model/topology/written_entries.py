@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.base.name_patterns import VARIABLE
 from momlint.findings import Place
-from momlint.source.nodes import MappingNode, Node, ScalarNode, SequenceNode
+from momlint.source.yaml_nodes import MappingNode, Node, ScalarNode, SequenceNode
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from momlint.base.name_patterns import substitute
 from momlint.findings import Place
-from momlint.source.nodes import MappingNode, Node, ScalarNode, SequenceNode
+from momlint.source.yaml_nodes import MappingNode, Node, ScalarNode, SequenceNode
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology

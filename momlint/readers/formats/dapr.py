@@ -7,8 +7,8 @@ from collections.abc import Iterator
 from momlint.readers.formats.distributions import Distributions
 from momlint.readers.formats.model import UnreadWorkload
 from momlint.source.decoding import decode
-from momlint.source.value_parsing import parse
 from momlint.source.values import Invalid, PackagingFile, folder_of, text_at
+from momlint.source.yaml_values import parse
 
 _REASON = "momlint reads a Dapr component only if a container mounts it"
 

@@ -11,7 +11,7 @@ from fnmatch import fnmatchcase
 from functools import cached_property
 from typing import Final, NamedTuple
 
-from momlint.source.template_variables import PLACEHOLDER
+from momlint.source.placeholders import PLACEHOLDER
 
 #: A registry host, and the namespaces under which registries mirror Docker's official images.
 _MIRROR: Final = re.compile(r"(?:[^/]*[.:][^/]*/|localhost/|/)?(?:(?:docker/)?library/|amd64/|arm\d+v\d/)?")

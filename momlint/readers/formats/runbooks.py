@@ -19,8 +19,8 @@ from momlint.readers.formats.compose import MAIN_NAMES
 from momlint.readers.formats.compose.build_commands import constants, substitute
 from momlint.readers.formats.filesystem import open_source
 from momlint.readers.formats.printed import without_printed
-from momlint.source.value_parsing import parse_values
 from momlint.source.values import Invalid, PackagingFile, Scalar, Table, Value, folder_of, join, text_at
+from momlint.source.yaml_values import parse_values
 
 _PROGRAM = r"\b(?:kubectl|oc|curl|k8s\w*|uri)\b"
 #: A Compose command. Its groups are the options before the action, the action and the arguments.

@@ -9,9 +9,9 @@ from typing import Any, Self
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.readers.formats.conditions import Guard
-from momlint.source.generated import MAX_CHARACTERS, TextBuilder
+from momlint.source.generated_text import MAX_CHARACTERS, TextBuilder
 from momlint.source.origin import Origin
-from momlint.source.template_variables import depends_on
+from momlint.source.placeholders import depends_on
 from momlint.source.values import InterpolationEdit, Invalid, Scalar
 
 _PLACEHOLDER = re.compile(r"\$\{[^{}]*\}")

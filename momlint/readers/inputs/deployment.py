@@ -47,11 +47,11 @@ from momlint.readers.inputs.reading.brokers import (
 )
 from momlint.readers.products.registry import is_cluster_server
 from momlint.source import Source
-from momlint.source.continuation import continuation
+from momlint.source.comments import find_suppressions
 from momlint.source.credentials import mark_origins
 from momlint.source.decoding import Text, as_utf8, decode
 from momlint.source.gaps import gap, hides_no_link, without_links
-from momlint.source.suppressions import find_suppressions
+from momlint.source.line_continuations import continuation
 from momlint.source.workspace import Workspace
 
 if TYPE_CHECKING:

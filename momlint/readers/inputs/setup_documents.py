@@ -21,7 +21,7 @@ from momlint.readers.inputs.packagings import known_products
 from momlint.readers.inputs.reading.packages import read_packages
 from momlint.readers.inputs.setups import setup_attachments
 from momlint.source.decoding import as_utf8
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 from momlint.source.workspace import Workspace, attempt, enclosing_folders
 
 if TYPE_CHECKING:

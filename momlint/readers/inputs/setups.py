@@ -39,7 +39,7 @@ from momlint.readers.inputs.addresses.endpoints import Dial, NetworkEnd, Purpose
 from momlint.readers.inputs.addresses.resolving import AddressIndex
 from momlint.readers.inputs.reading.brokers import read_service
 from momlint.readers.products.naming import COMMON_WORDS, stem_of
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 from momlint.source.values import Scalar
 from momlint.source.workspace import Workspace, attempt, enclosing_folders
 

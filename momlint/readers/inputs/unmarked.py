@@ -5,8 +5,8 @@ from __future__ import annotations
 import os
 
 from momlint.base.recording import note_unrepeatable
-from momlint.source.nodes import MappingNode, Node, ScalarNode
-from momlint.source.readers import read_any
+from momlint.source.reader import read_any
+from momlint.source.yaml_nodes import MappingNode, Node, ScalarNode
 
 
 def is_requirements_file(path: str, data: bytes) -> bool:

@@ -21,7 +21,7 @@ from momlint.readers.checks.certainty import graded
 from momlint.source.decoding import Text
 from momlint.source.gaps import Effect, gap
 from momlint.source.origin import Origin, Sourced
-from momlint.source.template_variables import depends_on, unknown_names
+from momlint.source.placeholders import depends_on, unknown_names
 
 
 @dataclass(slots=True, eq=False)

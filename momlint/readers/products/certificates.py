@@ -17,7 +17,7 @@ from typing import Final, NamedTuple
 from momlint.base.gitignore import is_left_out_of_clone
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.context import ReaderContext
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 _SUFFIXES: Final = re.compile(r"(?:\.(?:pem|crt|cer|cert|der|p12|pfx|jks|keystore))+$", re.IGNORECASE)
 #: Tools give these names to the file of any certificate, as Kubernetes does with ``tls.crt``.

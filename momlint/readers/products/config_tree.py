@@ -13,8 +13,8 @@ from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.settings import add_text, refuse, report_unread
 from momlint.readers.products.templates import FilledTemplate, report_gap, reveal
+from momlint.source.placeholders import expand, unknown_names
 from momlint.source.special_spaces import special_space_advice
-from momlint.source.template_variables import expand, unknown_names
 
 #: The limits on nesting and on the number of included files.
 MAX_DEPTH: Final = 100

@@ -17,7 +17,7 @@ from momlint.model.network.locations import At
 from momlint.readers.formats.containers import Container
 from momlint.readers.formats.filesystem import Mount, below
 from momlint.readers.products.distributions import is_stock_image
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: What the base system of an image, the runtime or an admission webhook may provide.
 _SYSTEM_PATH: Final = re.compile(

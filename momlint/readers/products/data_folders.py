@@ -16,7 +16,7 @@ from momlint.model.network.broker import BrokerView
 from momlint.readers.formats.containers import Container
 from momlint.readers.formats.filesystem import Volume, below, container_path
 from momlint.readers.products.container_files import may_change_files
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: A word in the name or path of a volume that holds something other than messages.
 _OTHER_USE: Final = re.compile(

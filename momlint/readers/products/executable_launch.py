@@ -25,7 +25,7 @@ from momlint.readers.products.settings import open_config, report_unread
 from momlint.readers.products.workloads import images_advice, is_companion_image
 from momlint.source.files import File
 from momlint.source.origin import Sourced
-from momlint.source.template_variables import PLACEHOLDER, unknown_names
+from momlint.source.placeholders import PLACEHOLDER, unknown_names
 
 #: Images that run something else, even if they hold a copy of a broker's configuration.
 _OTHER_IMAGE: Final = re.compile(

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
-from momlint.source.template_variables import expand
+from momlint.source.placeholders import expand
 
 #: ``${env:NAME}``, ``${env.NAME}``, ``#{systemEnvironment['NAME']}`` and ``#{systemProperties['NAME']}``.
 _LOOKUP = re.compile(r"""\$\{env(?:::?|\.)(\w+)\}|#\{\s*system(?:Environment|Properties)\[['"]([\w.-]+)['"]\]\s*\}""")

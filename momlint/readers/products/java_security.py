@@ -15,7 +15,7 @@ from momlint.readers.formats.containers import Container
 from momlint.readers.products.container_files import is_stand_in, may_change_files
 from momlint.readers.products.properties_syntax import property_values
 from momlint.source.files import File
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: A placeholder with a default. A system property that the repository does not show may replace the default.
 _DEFAULTED: Final = re.compile(r"\$\{(?!env:)[^{}:]*:")

@@ -23,7 +23,7 @@ from momlint.model.network.model import End, Route
 from momlint.model.network.network import Link, Network
 from momlint.readers.formats.containers import Container
 from momlint.readers.formats.filesystem import below
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 _DECLARE_LINK: Final = "give the backup the same link"
 _LIST_BACKUP: Final = "list the address of each broker of the pair"

@@ -12,7 +12,7 @@ from decimal import Decimal
 from typing import Final, NamedTuple
 
 from momlint.readers.formats.model import CustomResource
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 from momlint.source.values import YAML_BOOLEANS, Scalar, Table, Value, walk
 
 #: Matches a Kubernetes quantity such as ``1.5Gi``. The groups hold ``1.5``, ``G`` and ``i``.

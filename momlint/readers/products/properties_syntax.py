@@ -10,7 +10,7 @@ from momlint.model.network.locations import At, Token
 from momlint.readers.products.text import read_text
 from momlint.source.decoding import Text
 from momlint.source.files import File
-from momlint.source.template_variables import PLACEHOLDER
+from momlint.source.placeholders import PLACEHOLDER
 
 _ESCAPES: Final = {"t": "\t", "n": "\n", "r": "\r", "f": "\f"}
 #: One character: a Unicode escape, another escape or a plain one.

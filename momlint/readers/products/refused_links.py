@@ -7,7 +7,7 @@ from momlint.model.network.addresses import Address
 from momlint.model.network.broker import UNKNOWN_START, BrokerView
 from momlint.model.network.locations import At, Token
 from momlint.readers.products.builder import BrokerBuilder
-from momlint.source.template_variables import PLACEHOLDER
+from momlint.source.placeholders import PLACEHOLDER
 
 
 def report_refused(broker: BrokerBuilder, at: At, message: str, help_: str, *related: Related) -> None:

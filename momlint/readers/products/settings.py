@@ -14,7 +14,7 @@ from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.templates import hide, reveal
 from momlint.readers.products.text import read_text, wide_encoding_problems
 from momlint.source.files import File
-from momlint.source.template_variables import expand, unknown_names
+from momlint.source.placeholders import expand, unknown_names
 
 #: The help for a setting that momlint recognises but does not model.
 NOT_MODELLED: Final = "to check its effect, run `momlint import` and add it to the links in the topology file"

@@ -21,12 +21,11 @@ from momlint.base.phrasing import phrase
 from momlint.model.network.locations import At
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.source.decoding import Text
-from momlint.source.template_tags import TAG, code_of, depth_change
-from momlint.source.template_variables import MAY_BE_TEMPLATE, PLACEHOLDER, expand
+from momlint.source.placeholders import MAY_BE_TEMPLATE, PLACEHOLDER, TAG, code_of, depth_change, expand
 from momlint.source.values import Invalid, PackagingFile
 
 if TYPE_CHECKING:
-    from momlint.source.jinja.standalone import RenderedFile
+    from momlint.source.jinja.rendering import RenderedFile
 
 
 #: The largest number of characters that variables may add to one file.
@@ -142,7 +141,7 @@ def _render_jinja(broker: BrokerBuilder, number: int, variables: Mapping[str, st
     file, text = broker.texts[number]
     if not file.endswith((".j2", ".jinja", ".jinja2")):
         return None
-    from momlint.source.jinja.standalone import RenderedFile
+    from momlint.source.jinja.rendering import RenderedFile
 
     try:
         return RenderedFile(PackagingFile(file, text, ""), variables)

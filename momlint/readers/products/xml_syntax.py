@@ -14,7 +14,7 @@ from momlint.base.phrasing import phrase
 from momlint.model.network.locations import At, Token
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.templates import RENDER, mask_template
-from momlint.source.template_variables import PLACEHOLDER
+from momlint.source.placeholders import PLACEHOLDER
 
 #: Matches ``name="orders"`` after whitespace. Group 1 holds the name, and group 2 or 3 the value without its quotes.
 _ATTRIBUTE = re.compile(r"""\s++([^\s=<>"'/]+)\s*=\s*(?:"([^"]*)"|'([^']*)')""")

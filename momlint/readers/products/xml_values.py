@@ -17,7 +17,7 @@ from momlint.readers.products.text import optional_file, read_text
 from momlint.readers.products.xml_syntax import XmlElement, read_xml
 from momlint.source.files import File
 from momlint.source.gaps import Effect
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 DECLARE_LINKS: Final = "to check the messages that it forwards, declare equivalent `links` in a topology file"
 #: The largest numbers of unknown setting names to report, and of files to load, for one broker.

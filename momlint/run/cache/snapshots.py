@@ -32,14 +32,14 @@ _MODULES = frozenset(
         "momlint.findings",
         "momlint.findings.locations",
         "momlint.source.gaps",
-        "momlint.source.generated",
+        "momlint.source.generated_text",
         "momlint.source.json_values",
         "momlint.source.origin",
         "momlint.source.values",
     )
 )
 #: The only functions that a snapshot can name. An `Origin` has them with bound arguments.
-_FUNCTIONS = ("momlint.source.generated:_locate", "momlint.source.generated:_parts")
+_FUNCTIONS = ("momlint.source.generated_text:_locate", "momlint.source.generated_text:_parts")
 
 
 #: The start and the end of a part of the sources, or a word that they lack.

@@ -62,7 +62,7 @@ from momlint.run.workers.work import (
     Work,
 )
 from momlint.solvers.with_z3 import own_contexts
-from momlint.source.collector import collecting_afterwards, collector_paused
+from momlint.source.garbage_collector import collecting_afterwards, collector_paused
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray

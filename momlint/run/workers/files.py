@@ -30,9 +30,9 @@ from momlint.model.units import first_file
 from momlint.readers.inputs.kinds import TOPOLOGY, kind_of_named
 from momlint.readers.inputs.reading.outlines import BrokerOutline, read_outline
 from momlint.run.workers.work import BlockWork, FileWork, JobInputs, Runner, SingleWork, UnitFault, make_shards
-from momlint.source.collector import collector_paused
 from momlint.source.decoding import as_utf8
-from momlint.source.given_tables import GivenTable
+from momlint.source.garbage_collector import collector_paused
+from momlint.source.parquet_table import GivenTable
 from momlint.source.workspace import ReadTimeout, Workspace, attempt
 
 #: Every task of a stage receives its text, so a stage takes no further topology once it has this many bytes.
@@ -207,7 +207,7 @@ def _named_tables(file: str, options: Options) -> list[str] | None:
     if not _TABLE_KEY.search(as_utf8(data)) or kind_of_named(file, data) != TOPOLOGY:
         return None
     from momlint.model.topology.named_files import includes_and_tables
-    from momlint.source.readers import read_any
+    from momlint.source.reader import read_any
 
     return includes_and_tables(read_any(data, file), access)
 
@@ -224,6 +224,6 @@ def _read_topology(file: str, options: Options) -> bool:
     if not _NAMING_KEY.search(as_utf8(data)):
         return True
     from momlint.model.topology.named_files import read_named_files
-    from momlint.source.readers import read_any
+    from momlint.source.reader import read_any
 
     return read_named_files(read_any(data, file), access)

@@ -51,7 +51,7 @@ from momlint.run.workers.work import Work, make_shards, new_key, planned_workers
 if TYPE_CHECKING:
     from pyspark.sql import DataFrame, SparkSession
 
-    from momlint.source.given_tables import GivenTable
+    from momlint.source.parquet_table import GivenTable
 
 R = TypeVar("R")
 T = TypeVar("T")

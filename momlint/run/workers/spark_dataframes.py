@@ -25,9 +25,7 @@ from momlint.run.workers.spark_executor import RECORD_SCHEMA
 from momlint.run.workers.spark_progress import ShardRun
 from momlint.run.workers.spark_session import first_line, text_of
 from momlint.run.workers.spark_shuffles import ANSWER, STOP, RemoteTable, ShuffleJob, ShuffleResult, SparkRows, Stop
-from momlint.source.given_tables import GivenTable
-from momlint.source.parquet_files import InvalidParquet, log_around
-from momlint.source.parquet_table import batch_of, columns_of
+from momlint.source.parquet_table import GivenTable, InvalidParquet, batch_of, columns_of, log_around
 
 if TYPE_CHECKING:
     from pyspark.sql import DataFrame

@@ -89,10 +89,17 @@ from momlint.run.workers.spark_shuffles import (
     values_of,
 )
 from momlint.run.workers.work import UnitFault
-from momlint.source.given_tables import GivenTable
 from momlint.source.large_tables import LargeParquet, LargeTable, TablePart
-from momlint.source.parquet_files import checked_parts
-from momlint.source.parquet_table import ROW_BITS, ColumnReader, Columns, ParquetReader, batch_of, columns_of
+from momlint.source.parquet_table import (
+    ROW_BITS,
+    ColumnReader,
+    Columns,
+    GivenTable,
+    ParquetReader,
+    batch_of,
+    checked_parts,
+    columns_of,
+)
 from momlint.source.tables import RowBatch
 
 if TYPE_CHECKING:

@@ -9,7 +9,7 @@ from typing import Any, ClassVar, Final, NamedTuple, Protocol, runtime_checkable
 from momlint.base.table_limit import Dependent
 from momlint.run.workers.pool import packed, unpacked
 from momlint.run.workers.work import SingleWork, UnitFault
-from momlint.source.collector import collecting_afterwards
+from momlint.source.garbage_collector import collecting_afterwards
 
 #: The keys of the records for the driver. Every later stage passes them on. A `STOP` also stays with cached records, so
 #: the driver sees it even if only a repeated task has failed.

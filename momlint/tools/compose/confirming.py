@@ -18,7 +18,7 @@ from momlint.model.topology.load import LoadedTopology
 from momlint.run.checking import Run
 from momlint.run.options import Arguments
 from momlint.run.settings import Config
-from momlint.source.nodes import MappingNode
+from momlint.source.yaml_nodes import MappingNode
 
 _FOLDER: Final = "written-files"
 #: The note about single points of failure decides no verdict, and its search grows faster than the design.

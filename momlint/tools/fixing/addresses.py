@@ -40,7 +40,7 @@ from momlint.readers.checks.hops.connecting import offered_listeners
 from momlint.readers.checks.hops.remote import Remote, Remotes
 from momlint.readers.inputs.opened import OpenedDeployment
 from momlint.source.patching import Patch, Patches, Unpatchable
-from momlint.source.template_variables import PLACEHOLDER
+from momlint.source.placeholders import PLACEHOLDER
 
 _MAX_OCCURRENCES: Final = 4
 #: A top-level key of a Compose file, a Kubernetes object or a kustomization.

@@ -47,7 +47,7 @@ from momlint.findings import Finding, Place, Repair, RepairEdit
 from momlint.model.topology.rewriting import route_of, written_match
 from momlint.model.units import first_file
 from momlint.source.patching import Unpatchable
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 from momlint.source.writer import EditSite, UnsupportedEdit
 from momlint.tools.fixing.candidates import (
     MAX_TRIALS,

@@ -32,7 +32,7 @@ from momlint.model.opened import Opened, gaps, real_location
 from momlint.model.topology.rewriting import Rewriting
 from momlint.source.decoding import Text
 from momlint.source.patching import Patches, Unpatchable
-from momlint.source.template_variables import PLACEHOLDER
+from momlint.source.placeholders import PLACEHOLDER
 from momlint.tools.fixing.trials import (
     MAX_PASSES,
     UNUSED_SUPPRESSIONS,

@@ -34,9 +34,9 @@ from momlint.prove.routed.confirm import QUESTION_SECONDS
 from momlint.prove.routed.next_hops.routing import DestinationPaths, Towards
 from momlint.prove.routed.recovery.colours import has_named_colours, planned_colours
 from momlint.solvers.sessions import GaveUp, SolverLimits
-from momlint.source.nodes import MappingNode, Node, ScalarNode, SequenceNode
 from momlint.source.patching import Unpatchable
 from momlint.source.quoting import yaml_list, yaml_name
+from momlint.source.yaml_nodes import MappingNode, Node, ScalarNode, SequenceNode
 from momlint.tools.fixing.tables import ExistingRoute, RouteChange, RouteSolver, Tables
 from momlint.tools.fixing.trials import (
     MAX_PASSES,

@@ -48,9 +48,8 @@ from momlint.prove.bridged.loops.search import Outcomes
 from momlint.readers.products.registry import kind_of
 from momlint.report.changes import describe_loss
 from momlint.source.patching import Unpatchable, comments
+from momlint.source.placeholders import PLACEHOLDER, TAG, code_of, unknown_names
 from momlint.source.quoting import yaml_name
-from momlint.source.template_tags import TAG, code_of
-from momlint.source.template_variables import PLACEHOLDER, unknown_names
 
 if TYPE_CHECKING:
     from momlint.checking import Unit

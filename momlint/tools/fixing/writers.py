@@ -23,10 +23,10 @@ from momlint.model.topology.resolved import Link
 from momlint.model.topology.rewriting import NewRow, Rewriting, parallel_links, route_of
 from momlint.readers.products.registry import PRODUCTS
 from momlint.source.csv_text import cell_ranges, find_header
-from momlint.source.nodes import Document, MappingNode, Node, ScalarNode, SequenceNode
 from momlint.source.patching import Patches, Unpatchable, has_comment
 from momlint.source.quoting import cell_name, split_names, yaml_name
 from momlint.source.writer import EditSite, Writer
+from momlint.source.yaml_nodes import Document, MappingNode, Node, ScalarNode, SequenceNode
 
 __all__ = ["Writer", "kind_in", "writer_for"]
 

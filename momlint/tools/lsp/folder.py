@@ -27,7 +27,7 @@ from momlint.readers.inputs.kinds import TOPOLOGY, classify
 from momlint.rules.analysers import complete
 from momlint.run.options import Arguments, config_of, exclusion
 from momlint.run.settings import Config
-from momlint.source.readers import Readings, read_any
+from momlint.source.reader import Readings, read_any
 from momlint.tools.fixing.renaming import NameOccurrence, uses
 from momlint.tools.lsp.texts import EditorText
 

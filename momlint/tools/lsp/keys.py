@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from momlint.model.topology.keys.reference import TopologyKey, all_keys
-from momlint.source.nodes import MappingNode, Node, SequenceNode
+from momlint.source.yaml_nodes import MappingNode, Node, SequenceNode
 from momlint.tools.lsp.completing import models_at
 
 if TYPE_CHECKING:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from momlint.model.opened import Opened
 from momlint.model.topology.load import read_documents
 from momlint.model.topology.short_forms.products import expand_product
-from momlint.source.readers import read_any
+from momlint.source.reader import read_any
 
 if TYPE_CHECKING:
     from momlint.source.workspace import Workspace

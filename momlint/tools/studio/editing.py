@@ -16,9 +16,9 @@ from momlint.model.topology.rewriting import require_own_entry, route_of
 from momlint.model.topology.sections.forms import SELECTOR_KEYS
 from momlint.model.topology.sections.selector_text import has_selector_syntax
 from momlint.model.topology.spellings import WRITTEN_SCENARIO_PATHS
-from momlint.source.nodes import MappingNode, Node, ScalarNode, SequenceNode
 from momlint.source.patching import Unpatchable
 from momlint.source.quoting import yaml_list, yaml_name
+from momlint.source.yaml_nodes import MappingNode, Node, ScalarNode, SequenceNode
 from momlint.tools.studio.attributes import digits, filter_attributes, flow, list_of, quoted
 from momlint.tools.studio.failure_sets import SetKind, add_set, change_set, find_set
 from momlint.tools.studio.overrides import OVERRIDABLE, overridable_links, write_override

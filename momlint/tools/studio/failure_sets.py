@@ -7,9 +7,9 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple, TypeAlias
 
 from momlint.model.topology.spellings import WRITTEN_SCENARIO_PATHS
-from momlint.source.nodes import MappingEntry, MappingNode, ScalarNode, SequenceNode
 from momlint.source.patching import Unpatchable
 from momlint.source.quoting import yaml_list, yaml_name
+from momlint.source.yaml_nodes import MappingEntry, MappingNode, ScalarNode, SequenceNode
 from momlint.tools.fixing.renaming import COLOUR_ROUTES, FAILING_ROUTES, scalars
 from momlint.tools.studio.request_values import InvalidField
 from momlint.tools.studio.written_fields import value_of

@@ -15,7 +15,7 @@ from momlint.findings import Severity
 from momlint.model.facts.syntaxes import SYNTAXES, Syntax, misplaced_wildcard
 from momlint.model.topology.covering import is_impossible
 from momlint.model.topology.spellings import SCENARIO_KEYS
-from momlint.source.nodes import MappingNode, Node, SequenceNode
+from momlint.source.yaml_nodes import MappingNode, Node, SequenceNode
 from momlint.tools.studio.merging import hunks
 from momlint.tools.studio.request_values import InvalidField
 

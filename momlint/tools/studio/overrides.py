@@ -9,8 +9,8 @@ from collections import Counter
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final
 
-from momlint.source.nodes import MappingNode, Node, ScalarNode, SequenceNode
 from momlint.source.patching import Unpatchable
+from momlint.source.yaml_nodes import MappingNode, Node, ScalarNode, SequenceNode
 from momlint.tools.studio.attributes import flow
 
 if TYPE_CHECKING:

@@ -17,15 +17,15 @@ from momlint.model.topology.resolution.links import endpoint_splits
 from momlint.model.topology.rewriting import parallel_links, require_own_entry, route_of
 from momlint.model.topology.short_forms.broker_lists import KEY_OF_ROLE, broker_lists
 from momlint.model.topology.spellings import SCENARIO_KEYS, WRITTEN_SCENARIO_PATHS
-from momlint.source.nodes import MappingNode, ScalarNode, SequenceNode
 from momlint.source.patching import Unpatchable
+from momlint.source.yaml_nodes import MappingNode, ScalarNode, SequenceNode
 from momlint.tools.fixing.renaming import INNER_ROUTES, scalars
 
 if TYPE_CHECKING:
     from momlint.findings import Place
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.resolved import Link, Topology
-    from momlint.source.nodes import Document, Node
+    from momlint.source.yaml_nodes import Document, Node
 
 #: A document index and a path of keys and list indices in that document.
 EntryPath: TypeAlias = tuple[int, tuple[str | int, ...]]

@@ -14,9 +14,9 @@ from momlint.findings import Place
 from momlint.model.topology.rewriting import parallel_links, require_own_entry, route_of
 from momlint.model.topology.short_forms.broker_lists import KEY_OF_ROLE, broker_lists
 from momlint.model.topology.spellings import SECTION_OF_BROKER_KEY
-from momlint.source.nodes import AliasUse, MappingNode, Node, ScalarNode, SequenceNode
 from momlint.source.patching import Unpatchable
 from momlint.source.quoting import yaml_list, yaml_name
+from momlint.source.yaml_nodes import AliasUse, MappingNode, Node, ScalarNode, SequenceNode
 from momlint.tools.studio.attributes import Attributes, flow
 
 if TYPE_CHECKING:

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from momlint.source.nodes import MappingEntry, MappingNode
 from momlint.source.patching import Unpatchable
 from momlint.source.quoting import yaml_list, yaml_name
+from momlint.source.yaml_nodes import MappingEntry, MappingNode
 from momlint.tools.studio.request_values import InvalidField
 from momlint.tools.studio.written_fields import value_of
 

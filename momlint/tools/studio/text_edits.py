@@ -12,10 +12,9 @@ from typing import TYPE_CHECKING
 from momlint.base.errors import UsageError
 from momlint.findings import Place
 from momlint.model.topology.rewriting import route_of
-from momlint.source.editing import put_section
-from momlint.source.nodes import MappingEntry, MappingNode, Node, ScalarNode, SequenceNode
-from momlint.source.patching import Patches, Unpatchable, has_comment
+from momlint.source.patching import Patches, Unpatchable, has_comment, put_section
 from momlint.source.quoting import yaml_name
+from momlint.source.yaml_nodes import MappingEntry, MappingNode, Node, ScalarNode, SequenceNode
 from momlint.tools.studio.attributes import flow
 
 if TYPE_CHECKING:

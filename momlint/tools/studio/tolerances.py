@@ -9,9 +9,9 @@ from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from momlint.model.topology.rewriting import require_own_entry, route_of
-from momlint.source.nodes import MappingNode, Node, ScalarNode, SequenceNode
 from momlint.source.patching import Unpatchable
 from momlint.source.quoting import yaml_name
+from momlint.source.yaml_nodes import MappingNode, Node, ScalarNode, SequenceNode
 from momlint.tools.studio.attributes import Attributes, flow
 from momlint.tools.studio.request_values import InvalidField
 from momlint.tools.studio.written_fields import WrittenValue, changed_attributes, value_of

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Final
 
 from momlint.model.topology.covering import covers, is_impossible
 from momlint.model.topology.rewriting import require_own_entry
-from momlint.source.nodes import ScalarNode
 from momlint.source.patching import Unpatchable
+from momlint.source.yaml_nodes import ScalarNode
 from momlint.tools.fixing.renaming import RenameEdit, applied, name_edits, scalars, uses, written
 from momlint.tools.studio.request_values import InvalidField
 

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from momlint.model.topology.keys.reference import TopologyKey
 from momlint.model.topology.rewriting import route_of
-from momlint.source.nodes import MappingNode, Node, ScalarNode, SequenceNode
 from momlint.source.quoting import yaml_list
+from momlint.source.yaml_nodes import MappingNode, Node, ScalarNode, SequenceNode
 from momlint.tools.studio.attributes import Attributes, quoted
 
 if TYPE_CHECKING:

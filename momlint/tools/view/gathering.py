@@ -34,7 +34,7 @@ from momlint.model.opened import without_included
 from momlint.model.units import first_file
 from momlint.report.causes import by_cause
 from momlint.rules.analysers import analysers_of, complete
-from momlint.source.collector import collector_paused
+from momlint.source.garbage_collector import collector_paused
 from momlint.tools.view.broker_sets import add_broker_sets
 from momlint.tools.view.cases import add_service_levels, add_worst_cases
 from momlint.tools.view.clients import add_clients

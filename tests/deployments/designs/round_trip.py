@@ -25,7 +25,7 @@ from momlint.findings.verdict import State, Status
 from momlint.model.topology.load import load_source
 from momlint.plan.design import design_of
 from momlint.readers.interface import link_design
-from momlint.source.readers import read_any
+from momlint.source.reader import read_any
 from momlint.tools.compose.numbers import Numbers
 from momlint.tools.compose.printing import completed, printed
 from momlint.tools.compose.project import Refused

@@ -5,8 +5,8 @@ import pytest
 from momlint.checking.reading import open_unit
 from momlint.checking.units import units_of
 from momlint.model.topology.validation.quick import to_plain
-from momlint.source.nodes import GeneratedMapping
 from momlint.source.workspace import Workspace
+from momlint.source.yaml_nodes import GeneratedMapping
 from tests.findings.masking.deployments import BROKERS, deployment
 
 

@@ -5,8 +5,7 @@ import os
 import pytest
 
 import momlint
-from momlint.source.given_tables import GivenTable
-from momlint.source.parquet_table import Columns
+from momlint.source.parquet_table import Columns, GivenTable
 from tests.checking.large_tables.comparing import check_file, outcome_of
 from tests.checking.large_tables.local_executors import LocalExecutors
 from tests.run.workers.reports import rendered

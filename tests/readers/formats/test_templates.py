@@ -5,7 +5,7 @@ import shutil
 import pytest
 
 from momlint.source.decoding import Text
-from momlint.source.jinja.standalone import RenderedFile
+from momlint.source.jinja.rendering import RenderedFile
 from momlint.source.values import Invalid, PackagingFile
 from tests.support.paths import TESTS
 from tests.support.repositories import check, codes, inspect, mosquitto, verdict, write

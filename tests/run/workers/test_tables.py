@@ -22,7 +22,7 @@ from momlint.run.workers.files import check_on_worker
 from momlint.run.workers.recovery_jobs import CheckBlocks, TableLayout, blocks_of
 from momlint.run.workers.spark_columns import batch, rows
 from momlint.run.workers.work import UnitFault, Work
-from momlint.source.collector import collector_paused
+from momlint.source.garbage_collector import collector_paused
 from tests.run.workers.gated import Copying
 from tests.run.workers.reports import rendered
 from tests.run.workers.topologies import write_planned

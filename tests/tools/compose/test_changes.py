@@ -12,7 +12,7 @@ from momlint.deployments.plans.comparison import changes_of, next_record
 from momlint.deployments.plans.items import JOB, NOTHING, RESTART, Effect, Item, Kind
 from momlint.findings import Place
 from momlint.model.topology.load import load_source
-from momlint.source.readers import read_any
+from momlint.source.reader import read_any
 from tests.tools.compose.designs import contents, render, shops
 
 pytestmark = pytest.mark.every_case

@@ -54,7 +54,7 @@ from momlint.model.failures import Failure, has_budget
 from momlint.model.topology.resolved import Group, Tolerate, Topology
 from momlint.model.topology.service_levels import has_service_levels
 from momlint.prove.options import size_of
-from momlint.source.nodes import MappingNode, Node, ScalarNode, SequenceNode
+from momlint.source.yaml_nodes import MappingNode, Node, ScalarNode, SequenceNode
 
 if TYPE_CHECKING:
     from momlint.checking.options import Options

@@ -27,7 +27,7 @@ from momlint.findings.root_causes import CutExtent, RootCause
 from momlint.model.failures import Failure
 from momlint.model.topology.written_nodes import value_place
 from momlint.rules.failures import with_uplink_advice
-from momlint.source.nodes import MappingNode
+from momlint.source.yaml_nodes import MappingNode
 
 if TYPE_CHECKING:
     from momlint.checking.advice.symptoms import Estate, Extents

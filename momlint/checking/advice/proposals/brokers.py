@@ -24,7 +24,7 @@ from momlint.checking.advice.proposals.records import Proposal, Rated, Slot, Slo
 from momlint.checking.advice.symptoms import Fault, route_of
 from momlint.model.facts.designed_stores import CLUSTERING
 from momlint.model.topology.written_nodes import WrittenNode, written_values
-from momlint.source.nodes import MappingNode, Node, ScalarNode, SequenceNode
+from momlint.source.yaml_nodes import MappingNode, Node, ScalarNode, SequenceNode
 
 if TYPE_CHECKING:
     from momlint.checking.advice.symptoms import Estate, Symptoms

@@ -24,7 +24,7 @@ from momlint.model.network.topics import FilterSyntax
 from momlint.model.topology.covering import covers
 from momlint.model.topology.foreign_filters import fitting_forms
 from momlint.model.topology.written_nodes import written_values
-from momlint.source.nodes import MappingNode, Node, ScalarNode, SequenceNode
+from momlint.source.yaml_nodes import MappingNode, Node, ScalarNode, SequenceNode
 
 if TYPE_CHECKING:
     from momlint.checking.advice.symptoms import Symptoms

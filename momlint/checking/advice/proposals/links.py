@@ -30,7 +30,7 @@ from momlint.findings import Place, Span
 from momlint.findings.root_causes import TextEdit
 from momlint.model.facts.forwarding import LINK_KINDS
 from momlint.model.topology.written_nodes import value_place, written_path
-from momlint.source.nodes import MappingNode, Node, ScalarNode, SequenceNode
+from momlint.source.yaml_nodes import MappingNode, Node, ScalarNode, SequenceNode
 
 if TYPE_CHECKING:
     from momlint.checking.advice.symptoms import Estate, Graph, Symptoms

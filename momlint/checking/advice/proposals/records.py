@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from momlint.base.name_patterns import VARIABLE, NamePattern, substitute
 from momlint.checking.advice.edits import Act, DataEdit, Edits, Files, Path, in_flow
 from momlint.findings import Span
-from momlint.source.nodes import MappingNode, Node, SequenceNode
+from momlint.source.yaml_nodes import MappingNode, Node, SequenceNode
 
 if TYPE_CHECKING:
     from momlint.checking.advice.corrections import NearMiss

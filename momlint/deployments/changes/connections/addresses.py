@@ -12,7 +12,7 @@ from momlint.deployments.changes.renames.files import word_lists
 from momlint.model.network.addresses import read_port
 from momlint.readers.products.applications.addresses import ServerAddress, read_servers
 from momlint.readers.products.applications.keys import SettingKey, connection_name, key_table, read_key, words_of
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 _ADDRESS_ROLES: Final = ("host", "address", "bootstrap")
 #: A smaller number after a colon is a version or a time.

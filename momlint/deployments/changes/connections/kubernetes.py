@@ -17,7 +17,7 @@ from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, n
 from momlint.readers.formats.kubernetes.model.workloads import pod_labels, pod_spec, selector
 from momlint.readers.formats.kubernetes.policies.selectors import is_automatic
 from momlint.readers.formats.model import Project, real_place
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 from momlint.source.values import Invalid, Scalar, Value, walk
 
 

@@ -10,7 +10,7 @@ from momlint.deployments.changes.connections.edits import EditableSpan
 from momlint.deployments.changes.connections.sites import Client, Server
 from momlint.model.network.passwords import Password, PlainPassword
 from momlint.readers.products.applications.keys import read_key
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 _LOGIN_WORDS: Final = frozenset(("token", "creds", "credentials", "nkey", "jwt", "jaas"))
 

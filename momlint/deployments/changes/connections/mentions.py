@@ -15,7 +15,7 @@ from momlint.deployments.changes.renames.files import is_markup, is_settings, su
 from momlint.deployments.changes.renames.services import Service, with_workloads
 from momlint.readers.products.applications.keys import read_key, words_of
 from momlint.source.decoding import Text
-from momlint.source.template_variables import PLACEHOLDER, expand, unknown_names
+from momlint.source.placeholders import PLACEHOLDER, expand, unknown_names
 
 _VARIABLE: Final = re.compile(r"\b[A-Z][A-Z0-9_]{2,}\b")
 #: The key of a setting such as ``Brokers log:9092``, and the space after it.

@@ -10,7 +10,7 @@ from momlint.deployments.changes.connections.addresses import Setting, variable_
 from momlint.deployments.changes.connections.edits import EditableSpan
 from momlint.deployments.changes.renames import scanning
 from momlint.readers.products.applications.keys import read_key
-from momlint.source.template_variables import expand, unknown_names
+from momlint.source.placeholders import expand, unknown_names
 
 #: A value that the application looks up or decrypts, such as ``!secret mqtt`` or ``ENC(...)``.
 _REFERENCE: Final = re.compile(r"!\w+ |\$\w|[#%]?\{|ENC\(|(?:file|vault|env|secret)\w*:|/run/secrets/")

@@ -26,7 +26,7 @@ from momlint.readers.products.managed import BrokerImports, ImportedObject, Mana
 from momlint.readers.products.registry import PRODUCTS
 from momlint.source.credentials import mark_origins
 from momlint.source.gaps import Gap
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 from momlint.source.workspace import Workspace, attempt
 
 _RESOURCE_NAME: Final = re.compile(r"[a-z0-9](?:[a-z0-9.-]{0,251}[a-z0-9])?")

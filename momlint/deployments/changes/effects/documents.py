@@ -10,8 +10,8 @@ from momlint.readers.formats.conditions import digest
 from momlint.readers.formats.model import Project, real_place
 from momlint.readers.products.managed import ManagedField, as_bytes, field_of
 from momlint.source.decoding import Text, decode
-from momlint.source.value_parsing import parse_values
 from momlint.source.values import Invalid, PackagingFile, Scalar, Table, Value, folder_of, text_at
+from momlint.source.yaml_values import parse_values
 
 #: These form the address of a Kubernetes object.
 _ADDRESS: Final = ("kind", "metadata.name", "metadata.namespace")

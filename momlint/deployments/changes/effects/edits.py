@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from momlint.deployments.changes.effects.records import ChangeEffect, FieldEdit, FieldValue, ManagedObject
 from momlint.deployments.changes.effects.table import kinds, matches_any
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 
 def edits_by_effect(old: ManagedObject, new: ManagedObject) -> dict[ChangeEffect, tuple[FieldEdit, ...]]:

@@ -8,7 +8,7 @@ from typing import TypeVar
 
 from momlint.readers.formats.kubernetes import KUSTOMIZATIONS
 from momlint.readers.formats.model import Project
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 T = TypeVar("T")
 

@@ -26,8 +26,8 @@ from momlint.readers.formats.kubernetes import KUSTOMIZATIONS
 from momlint.readers.formats.model import Project, real_place
 from momlint.source.decoding import Text
 from momlint.source.gaps import Gap
-from momlint.source.value_parsing import parse
 from momlint.source.values import Invalid, PackagingFile, Scalar, folder_of, join
+from momlint.source.yaml_values import parse
 
 #: The start of an expression that another tool replaces before the file is used.
 _TEMPLATE: Final = re.compile(r"\{\{|\{%|<%|^\s*\$")

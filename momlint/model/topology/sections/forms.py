@@ -8,7 +8,7 @@ from typing import Any
 
 from pydantic_core import PydanticCustomError
 
-from momlint.source.scalars import resolve_plain
+from momlint.source.yaml_nodes import resolve_plain
 
 #: The supported version of the topology file format.
 LANGUAGE_VERSION = 1

@@ -24,9 +24,7 @@ from momlint.source import Document, MappingNode, Node, ScalarNode, SequenceNode
 from momlint.source.conflict_markers import CONFLICT_HELP, conflict_markers, may_have_markers
 from momlint.source.csv_table import CsvTable, WantedColumns
 from momlint.source.decoding import Text, decode, replaced_character
-from momlint.source.given_tables import GivenTable
-from momlint.source.parquet_files import InvalidParquet, is_parquet
-from momlint.source.parquet_table import ParquetReader, ParquetTable
+from momlint.source.parquet_table import GivenTable, InvalidParquet, ParquetReader, ParquetTable, is_parquet
 from momlint.source.tables import MappingTable, Table
 
 T = TypeVar("T")

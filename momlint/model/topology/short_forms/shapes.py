@@ -14,7 +14,7 @@ from momlint.model.topology.sections.forms import SELECTOR_KEYS
 from momlint.model.topology.short_forms.origins import Origins
 from momlint.model.topology.spellings import SCENARIO_KEYS
 from momlint.model.topology.validation.quick import is_null
-from momlint.source.nodes import GeneratedMapping, MappingNode, Node, ScalarNode, SequenceNode
+from momlint.source.yaml_nodes import GeneratedMapping, MappingNode, Node, ScalarNode, SequenceNode
 
 
 class ShapeExpander:

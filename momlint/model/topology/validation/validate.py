@@ -23,7 +23,7 @@ from momlint.model.topology.spellings import SCENARIO_PATHS, SECTION_OF_BROKER_K
 from momlint.model.topology.validation.guessed_keys import KIND_WITHOUT_CONFIG, MISPLACED_PRODUCT, MeantKey
 from momlint.model.topology.validation.quick import NULL_KEY, NULL_SEGMENT, is_null, shape, to_plain
 from momlint.source import MappingNode, Node, ScalarNode, SequenceNode
-from momlint.source.nodes import GeneratedMapping
+from momlint.source.yaml_nodes import GeneratedMapping
 
 if TYPE_CHECKING:
     from momlint.model.topology.resolved_messages import RequiredMessage

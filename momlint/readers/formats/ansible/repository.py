@@ -16,8 +16,8 @@ from momlint.findings import Problem
 from momlint.readers.formats.filesystem import exists
 from momlint.readers.formats.known_products import Products
 from momlint.source.decoding import Text, decode
-from momlint.source.value_parsing import parse_values
 from momlint.source.values import Invalid, PackagingFile, Scalar, Table, Value, as_list, folder_of, join
+from momlint.source.yaml_values import parse_values
 
 VAULT = "$ANSIBLE_VAULT"
 _SUFFIXES = ("", ".yml", ".yaml", ".json")

@@ -16,7 +16,7 @@ from momlint.readers.formats.filesystem import ContainerFiles, Mount, below
 from momlint.readers.formats.known_products import Products
 from momlint.readers.formats.model import Project, Service
 from momlint.readers.formats.packaging import HostInstallation
-from momlint.source.generated import TextBuilder
+from momlint.source.generated_text import TextBuilder
 from momlint.source.jinja.parsing import part_of
 
 #: The main file of a product that describes no installation is read directly.

@@ -15,7 +15,7 @@ from typing import Any, NamedTuple
 import yaml
 
 from momlint.readers.formats.ansible.repository import VAULT, UnreadVariables
-from momlint.source.jinja.definitions import VariableDefinitions
+from momlint.source.jinja.expressions import VariableDefinitions
 from momlint.source.jinja.rendering import Renderer
 from momlint.source.jinja.sandbox import Sandbox
 from momlint.source.jinja.unknown import DependsOnUnknown, UndefinedVariable, UnknownTemplateValue, truth, unknown_name

@@ -31,8 +31,7 @@ from momlint.readers.formats.strings import (
     placeholder,
     separated,
 )
-from momlint.source.slicing import Slicer
-from momlint.source.values import YAML_BOOLEANS, Invalid, Scalar, Table, Value
+from momlint.source.values import YAML_BOOLEANS, Invalid, Scalar, Slicer, Table, Value
 
 #: Limits of one template. A step evaluates one value, or produces one piece of a string.
 MAX_STEPS = 1_000_000

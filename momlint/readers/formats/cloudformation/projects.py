@@ -31,7 +31,7 @@ from momlint.readers.formats.model import Project
 from momlint.readers.formats.packaging import Adapter
 from momlint.readers.formats.resource_sets import ResourceSet
 from momlint.readers.formats.unread import leftovers
-from momlint.source.collector import collector_paused
+from momlint.source.garbage_collector import collector_paused
 from momlint.source.values import Invalid, PackagingFile, Scalar, walk
 
 

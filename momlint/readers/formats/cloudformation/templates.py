@@ -17,8 +17,8 @@ from momlint.readers.formats.cloudformation.intrinsics import TemplateStack, lon
 from momlint.readers.formats.cloudformation.parameters import callers_near
 from momlint.readers.formats.filesystem import exists, files_below, open_source, root_of
 from momlint.readers.formats.strings import LocatedString
-from momlint.source import value_parsing
-from momlint.source.collector import collector_paused
+from momlint.source import yaml_values
+from momlint.source.garbage_collector import collector_paused
 from momlint.source.json_values import parse_json
 from momlint.source.values import Invalid, PackagingFile, Table, folder_of, join
 
@@ -42,7 +42,7 @@ def parse_template(source: PackagingFile) -> Table:
     """Parse a template without evaluating it. Raise `Invalid` if it is malformed."""
     text = source.text.text
     is_json = text.lstrip().startswith("{") and not source.file.endswith((".yaml", ".yml"))
-    documents = [parse_json(source.whole())] if is_json else value_parsing.parse_values(source, long_form)
+    documents = [parse_json(source.whole())] if is_json else yaml_values.parse_values(source, long_form)
     template = next((document for document in documents if isinstance(document, Table)), Table())
     # The Serverless Framework keeps a template under `resources`.
     return template.table("resources") if isinstance(template.get("resources"), Table) else template

@@ -11,8 +11,8 @@ from collections.abc import Iterator, Mapping
 
 from momlint.readers.formats.compose.build_commands import ImageBuild, commands, constants, substitute
 from momlint.readers.formats.compose.merging import normalise
-from momlint.source.value_parsing import parse
 from momlint.source.values import PackagingFile, Table, Value, text_at
+from momlint.source.yaml_values import parse
 
 NAME = re.compile(r"(?i).*\.(?:sh|bash|bat|cmd|ps1|mk|service|ya?ml)|(?:make|just|jenkins)file|package\.json|build")
 KEYWORD = r"(?:docker|podman) (?:image )?build|build:|build-push-action"

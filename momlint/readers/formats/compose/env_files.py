@@ -27,7 +27,7 @@ def read_env(
     With `raw`, quotes and dollar signs have no special meaning. The passwords and placeholders of a sample are unknown.
     Raise `Invalid` if the file is too large.
     """
-    from momlint.source.env_variables import MAX_CHARACTERS
+    from momlint.source.env_files import MAX_CHARACTERS
 
     if len(source.text.text) > MAX_CHARACTERS:
         raise Invalid(Scalar("", source, 0, 1), phrase("env-file-too-large", limit=MAX_CHARACTERS))

@@ -7,7 +7,7 @@ from momlint.readers.formats.compose.sources import Sources
 from momlint.readers.formats.filesystem import ContainerFiles, ContainerPaths
 from momlint.readers.formats.known_products import Products
 from momlint.readers.formats.model import Project, Service
-from momlint.source.generated import embedded
+from momlint.source.generated_text import embedded
 from momlint.source.values import Scalar
 
 

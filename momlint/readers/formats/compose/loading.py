@@ -18,8 +18,8 @@ from momlint.readers.formats.compose.starts import ComposeCommand
 from momlint.readers.formats.filesystem import exists
 from momlint.readers.formats.guesses import Guess
 from momlint.source.decoding import Text
-from momlint.source.value_parsing import parse
 from momlint.source.values import Invalid, PackagingFile, Scalar, Table, folder_of, join, rewritten, table_of
+from momlint.source.yaml_values import parse
 
 #: The longest chain of ``extends`` or ``include``, and the most includes in one project.
 MAX_CHAIN = 32

@@ -82,7 +82,7 @@ def _read_service(
     problems += mount_problems
     for mount in mounts:
         if content := mount.content:
-            from momlint.source.generated import embedded
+            from momlint.source.generated_text import embedded
 
             origins[mount.name] = embedded(mount.name, content)[1]
     files = ContainerFiles(mounts, definition.string("working_dir") or image.working_dir, model.sources.access)

@@ -20,8 +20,8 @@ from momlint.readers.formats.kubernetes.charts.sources import ChartSource
 from momlint.readers.formats.kubernetes.model.objects import tables
 from momlint.readers.formats.kubernetes.parsing.relevance import has_broker_resource, mentions_broker, mentions_store
 from momlint.readers.formats.kubernetes.parsing.screening import may_concern_broker
-from momlint.source.value_parsing import parse
 from momlint.source.values import Invalid, Scalar, Table, folder_of, join, overlaid
+from momlint.source.yaml_values import parse
 
 MAX_FILES = 5_000
 MAX_BYTES = 50_000_000

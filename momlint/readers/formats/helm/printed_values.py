@@ -20,8 +20,8 @@ from momlint.readers.formats.kubernetes.model.mappings import build, merged
 from momlint.readers.formats.kubernetes.rendering.locations import Locator
 from momlint.source.decoding import Text
 from momlint.source.origin import EmbeddedPiece, Origin
-from momlint.source.value_parsing import parse
 from momlint.source.values import Invalid, PackagingFile, Scalar, Table, folder_of, overlaid, walk
+from momlint.source.yaml_values import parse
 
 _MAX_HELPERS: Final = 50
 _MAX_TEXT: Final = 10_000

@@ -20,7 +20,7 @@ from momlint.readers.formats.helm.releases import HelmChartRelease
 from momlint.readers.formats.helm.required_values import RequiredCall, failed_calls
 from momlint.readers.formats.helm.stand_ins import StandIns
 from momlint.readers.formats.kubernetes.rendering.programs import Renderer, RenderError
-from momlint.source.generated import TextBuilder
+from momlint.source.generated_text import TextBuilder
 from momlint.source.values import YAML_BOOLEANS, Scalar, Table, rewritten
 
 MAX_REPAIRS: Final = 40

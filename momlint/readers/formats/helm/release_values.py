@@ -11,8 +11,8 @@ from momlint.readers.formats.kubernetes.charts.values import embedded_documents
 from momlint.readers.formats.kubernetes.model.mappings import merged
 from momlint.readers.formats.kubernetes.model.value_patches import with_setting
 from momlint.source.json_values import parse_json
-from momlint.source.value_parsing import parse
 from momlint.source.values import Scalar, Table, Value
+from momlint.source.yaml_values import parse
 
 #: One of the comma-separated assignments of ``--set``, such as ``a=1``, ``b={x,y}`` or ``c=x\,y``.
 _ASSIGNMENT: Final = re.compile(r"(?:\\,|\{[^{}]*\}|[^,])+")

@@ -16,7 +16,7 @@ from momlint.readers.formats.model import Project, Service
 from momlint.readers.formats.scripts.leftovers import copied_file
 from momlint.readers.formats.scripts.shell.strings import Str, visible
 from momlint.source.decoding import Text
-from momlint.source.generated import TextBuilder
+from momlint.source.generated_text import TextBuilder
 from momlint.source.values import PackagingFile, Scalar, folder_of
 
 

@@ -20,8 +20,8 @@ from momlint.readers.formats.serverless.gaps import PACKAGE_HELP
 from momlint.readers.formats.serverless.templates import ServerlessService
 from momlint.readers.formats.serverless.variables import ServiceVariables, symbol_name
 from momlint.readers.formats.unread import leftovers
-from momlint.source.collector import collector_paused
 from momlint.source.gaps import Effect, gap
+from momlint.source.garbage_collector import collector_paused
 from momlint.source.values import Invalid, PackagingFile, Scalar, mapping_of, text_at
 
 _EVENT = rf"""\{{\s*["']?(?:{EVENT_NAMES})["']?\s*:"""

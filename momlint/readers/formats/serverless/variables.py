@@ -12,7 +12,7 @@ from momlint.base.phrasing import phrase
 from momlint.readers.formats.cloudformation.intrinsics import MAX_DEPTH, MAX_STEPS, long_form
 from momlint.readers.formats.filesystem import open_source
 from momlint.readers.formats.serverless.trees import is_symbol, symbol_in
-from momlint.source import value_parsing
+from momlint.source import yaml_values
 from momlint.source.decoding import Text
 from momlint.source.json_values import parse_json
 from momlint.source.values import Invalid, PackagingFile, Scalar, Table, Value, text_at
@@ -31,7 +31,7 @@ def parse_document(source: PackagingFile) -> Value:
     """Parse a JSON or YAML file. Raise `Invalid` if it is malformed."""
     if source.file.lower().endswith(".json"):
         return parse_json(source.whole())
-    return next(iter(value_parsing.parse_values(source, long_form)), None)
+    return next(iter(yaml_values.parse_values(source, long_form)), None)
 
 
 def symbol_name(kind: str, address: str) -> str:

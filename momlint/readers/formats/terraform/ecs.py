@@ -20,8 +20,7 @@ from momlint.readers.formats.terraform.unlisted import in_lifecycle
 from momlint.readers.formats.terraform.values import to_scalar
 from momlint.source.decoding import Text
 from momlint.source.json_values import parse_json
-from momlint.source.slicing import Slicer
-from momlint.source.values import Invalid, PackagingFile, Scalar, Table, Value
+from momlint.source.values import Invalid, PackagingFile, Scalar, Slicer, Table, Value
 
 _KINDS = {
     "aws_ecs_service": "service",

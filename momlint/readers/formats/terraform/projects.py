@@ -24,8 +24,8 @@ from momlint.readers.formats.terraform.plan_reader import read_plans
 from momlint.readers.formats.terraform.root_reader import RootReader
 from momlint.readers.formats.terraform.roots import Root
 from momlint.readers.formats.terraform.variables import ModuleEnvironment, read_values
-from momlint.source.collector import collector_paused
 from momlint.source.gaps import Effect, gap
+from momlint.source.garbage_collector import collector_paused
 from momlint.source.values import PackagingFile, Scalar
 
 _GUESS_HELP = "name the files of each deployment with `-var-file` in a script"

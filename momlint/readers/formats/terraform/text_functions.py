@@ -33,9 +33,9 @@ from momlint.readers.formats.terraform.values import (
     text,
     whole,
 )
-from momlint.source import value_parsing
+from momlint.source import yaml_values
 from momlint.source.decoding import Text
-from momlint.source.generated import MAX_CHARACTERS
+from momlint.source.generated_text import MAX_CHARACTERS
 from momlint.source.values import Invalid, PackagingFile, Scalar
 
 #: Any verb of ``format``, such as ``%s``, ``%-8.2f`` or ``%%``. The group makes `re.split` keep the verbs.
@@ -164,7 +164,7 @@ def _yamldecode(_at: Scalar, value: Any) -> Any:
         raise NotKnown("yamldecode()")
     lines = (f" {line}\n" for line in string(value).split("\n") if line.rstrip() not in ("---", "..."))
     try:
-        return from_document(value_parsing.parse(PackagingFile("", Text("value:\n" + "".join(lines)), ""))[0]["value"])
+        return from_document(yaml_values.parse(PackagingFile("", Text("value:\n" + "".join(lines)), ""))[0]["value"])
     except Invalid as error:
         raise NotKnown("yamldecode()") from error
 

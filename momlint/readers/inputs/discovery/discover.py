@@ -410,7 +410,7 @@ class Includers:
             return
         # Imported late, because the search for inputs needs no parser otherwise.
         from momlint.model.topology.load import read_without_tables
-        from momlint.source.readers import read_any
+        from momlint.source.reader import read_any
 
         for loader in read_without_tables(read_any(data, file), self._access(file)):
             yield from loader.included

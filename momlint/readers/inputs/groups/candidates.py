@@ -42,8 +42,8 @@ from momlint.readers.inputs.reading.scoped_variables import check_scopes
 from momlint.readers.products.distributions import DISTRIBUTIONS
 from momlint.readers.products.naming import host_names_of, split_variant, stem_of
 from momlint.readers.products.registry import LINKING_KINDS, PRODUCTS, is_cluster_server
-from momlint.source.collector import collector_paused
 from momlint.source.gaps import Effect, has_effect
+from momlint.source.garbage_collector import collector_paused
 from momlint.source.workspace import Workspace, attempt, enclosing_folders
 
 

@@ -159,7 +159,7 @@ def read_service(
 
 @once_per_run
 def _env_values(data: bytes) -> dict[str, str]:
-    from momlint.source.env_variables import parse_env
+    from momlint.source.env_files import parse_env
 
     return parse_env(data)[0]
 

@@ -35,8 +35,8 @@ from momlint.readers.formats.model import Project
 from momlint.readers.formats.strings import LocatedString
 from momlint.readers.inputs.reading.outlines import Seal, Whole, seal_of, stand_in, with_broker
 from momlint.readers.products.registry import FAMILIES
-from momlint.source.collector import collecting_afterwards
 from momlint.source.decoding import Text
+from momlint.source.garbage_collector import collecting_afterwards
 from momlint.source.workspace import Workspace, attempt_files
 
 #: The total weight of the projects that stay after their first reading. One unit stands for about 100 bytes of memory.

@@ -41,7 +41,7 @@ from momlint.readers.inputs.topology_files.facts import (
     read_facts,
 )
 from momlint.readers.inputs.topology_files.manifest import settings_of
-from momlint.source.readers import read_any
+from momlint.source.reader import read_any
 from momlint.source.workspace import Workspace
 
 #: The keys of a broker that `momlint.readers.inputs.topology_files.facts` handles.

@@ -39,7 +39,7 @@ from momlint.readers.products.activemq.stores import shared_stores
 from momlint.readers.products.activemq.topic_links import ALSO_QUEUES
 from momlint.readers.products.linker import Linker
 from momlint.readers.products.xml_values import DECLARE_LINKS
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 _WORD: Final = r"[^.,?*>#\s]+"
 _NAME: Final = re.compile(rf"{_WORD}(?:\.{_WORD})*")

@@ -23,7 +23,7 @@ from momlint.readers.products.activemq.settings import check_connector
 from momlint.readers.products.activemq.uris import group_of, scheme_of, split_uri
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.xml_syntax import XmlElement
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 DECLARE_PEERS: Final = "list the brokers in a `static:(…)` URI, or declare their `links` in a topology file"
 #: URI schemes that discover brokers at run time.

@@ -9,7 +9,7 @@ from momlint.model.network.locations import At
 from momlint.readers.products.activemq.config import ActiveMqConfig, attribute
 from momlint.readers.products.activemq.model import KINDS, Forward, ForwardTarget, pattern_of
 from momlint.readers.products.xml_syntax import XmlElement
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 _ELEMENTS = ("virtualTopic", "compositeTopic", "compositeQueue")
 _FLAGS = ("local", "forwardOnly", "sendWhenNotMatched")

@@ -16,7 +16,7 @@ from momlint.readers.products.data_folders import changing_host_name, data_folde
 from momlint.readers.products.java_placeholders import fill
 from momlint.readers.products.journals import Journal, common_folder, in_database, in_folder
 from momlint.readers.products.xml_syntax import XmlElement
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: The default `dataDirectory`, below the working directory.
 _DATA: Final = "activemq-data"

@@ -34,7 +34,7 @@ from momlint.readers.products.properties_syntax import property_values
 from momlint.readers.products.xml_syntax import XmlElement
 from momlint.readers.products.xml_values import XmlConfig
 from momlint.source.files import File
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: The default `brokerName`.
 UNNAMED: Final = "localhost"

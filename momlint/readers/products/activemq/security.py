@@ -19,7 +19,7 @@ from momlint.readers.products.activemq.model import KINDS, Authorisation, Networ
 from momlint.readers.products.container_files import StockImage, has_path
 from momlint.readers.products.java_security import is_clear, login_modules, shown_secret, users_in
 from momlint.readers.products.xml_syntax import XmlElement
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: The plugins that take no part in a login.
 _HARMLESS_PLUGINS: Final = frozenset(

@@ -15,7 +15,7 @@ from momlint.readers.products.activemq.config import ActiveMqConfig, attribute
 from momlint.readers.products.activemq.destination_lists import LISTS
 from momlint.readers.products.support import support_of
 from momlint.readers.products.xml_syntax import XmlElement
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 _XML_ATTRIBUTES: Final = ("lang", "base", "schemaLocation", "space")
 #: The first release of each major version that has a connector attribute.

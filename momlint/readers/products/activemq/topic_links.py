@@ -17,7 +17,7 @@ from momlint.model.network.topics import EVERYTHING, TooMany, Words, covered, me
 from momlint.readers.products.activemq.config import ActiveMqConfig, attribute
 from momlint.readers.products.activemq.model import Audit, NetworkConnector, pattern_of
 from momlint.readers.products.xml_syntax import XmlElement
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: The hop count that stands for an unlimited `consumerTTL`.
 _UNLIMITED = 1_000_000

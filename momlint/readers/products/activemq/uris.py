@@ -12,7 +12,7 @@ from typing import Final
 from momlint.model.network.addresses import Address, read_address
 from momlint.model.network.locations import At, Token
 from momlint.model.network.protocols import Protocol
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 _DEFAULT_HOST, _DEFAULT_PORT = "239.255.2.3", 6155
 

@@ -23,7 +23,7 @@ from momlint.readers.products.applications.settings import (
     ContainerSettings,
     RefusedSetting,
 )
-from momlint.source.template_variables import PLACEHOLDER
+from momlint.source.placeholders import PLACEHOLDER
 
 _SCHEME: Final = re.compile(r"((?:amqp|mqtt)s?|nats)(?::/|//)")
 _DAMAGED_SCHEME: Final = re.compile(r"(?:(?:amqp|mqtt)s?|nats)(?::/[^/]|//)")

@@ -19,7 +19,7 @@ from momlint.readers.products.applications.keys import connection_name, directio
 from momlint.readers.products.applications.settings import COMMAND, Binding, ClientSetting
 from momlint.readers.products.java_security import USES_TLS, login_in_entry, shown
 from momlint.source.origin import Sourced
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 T = TypeVar("T")
 

@@ -24,7 +24,7 @@ from momlint.readers.products.applications.companions import ClientConnection, C
 from momlint.readers.products.applications.keys import SettingKey, connection_name, directions_in, key_table
 from momlint.readers.products.applications.settings import Binding, ClientSetting, RefusedSetting
 from momlint.source.origin import Sourced
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: A file with more addresses is a list of brokers, and not the settings of a client.
 _MAX_ADDRESSES = 50

@@ -14,7 +14,7 @@ from momlint.readers.products.applications.companions import ClientConnection, C
 from momlint.readers.products.applications.containers import BrokerUsage, UsedName, split_names
 from momlint.readers.products.java_security import shown
 from momlint.source.origin import Sourced
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 _HTTP: Final = re.compile(r"(?i)https?://")
 _USES_TLS: Final = {"enable": True, "disable": False}

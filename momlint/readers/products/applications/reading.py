@@ -36,7 +36,7 @@ from momlint.readers.products.builder import BrokerBuilder
 from momlint.source.credentials import MIN_VALUE, mark, mark_written
 from momlint.source.decoding import Text
 from momlint.source.origin import Origin, Sourced
-from momlint.source.template_variables import PLACEHOLDER
+from momlint.source.placeholders import PLACEHOLDER
 
 FAMILY: Final = Family("application", "mqtt", {}, accepts_mqtt=False, is_client=True)
 _NAMES_SCALER: Final = re.compile(r"scaler$|scaled-?(?:object|job)$")

@@ -15,7 +15,7 @@ from momlint.readers.formats.model import Service
 from momlint.readers.products.applications.keys import SettingKey, read_key
 from momlint.readers.products.java_placeholders import fill
 from momlint.source.origin import Sourced
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 from momlint.source.values import YAML_BOOLEANS
 
 #: A reference with an optional default, such as ``${mqtt.host:localhost}``. The group is the key.

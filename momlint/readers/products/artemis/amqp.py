@@ -22,7 +22,7 @@ from momlint.readers.products.artemis.prefixes import AddressSet
 from momlint.readers.products.artemis.security import attribute_login
 from momlint.readers.products.artemis.transports import add_amqp_connections
 from momlint.readers.products.xml_syntax import XmlElement
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: The queue pattern of a link that selects by address alone.
 _ANY_QUEUE = "#"

@@ -31,7 +31,7 @@ from momlint.readers.products.discovery import Discovery
 from momlint.readers.products.refused_links import report_refused
 from momlint.readers.products.xml_syntax import XmlElement
 from momlint.source.gaps import Effect
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: The addresses that travel from one broker to another, by sender and receiver.
 Carried: TypeAlias = dict[tuple[str, str], AddressSet]

@@ -27,7 +27,7 @@ from momlint.readers.products.support import support_of
 from momlint.readers.products.xml_syntax import XmlElement
 from momlint.readers.products.xml_values import XmlConfig
 from momlint.source.gaps import Effect
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: The largest number of links that are read from one broker.
 _MAX_LINKS: Final = 20_000

@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 
 from momlint.base.versions import Version
 from momlint.readers.products.artemis import OUTLINE
-from momlint.source.template_variables import PLACEHOLDER
+from momlint.source.placeholders import PLACEHOLDER
 
 _BUFFERS: Final = "tcpSendBufferSize=1048576;tcpReceiveBufferSize=1048576;"
 #: The default port and the protocols of each acceptor.

@@ -19,7 +19,7 @@ from momlint.readers.products.artemis.brokers import ArtemisBrokers
 from momlint.readers.products.artemis.config import ArtemisConfig
 from momlint.readers.products.artemis.model import ANYCAST, MULTICAST, ArtemisServer, TypedForward, is_match
 from momlint.readers.products.xml_syntax import XmlElement
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 
 def report_missing_queues(brokers: ArtemisBrokers) -> None:

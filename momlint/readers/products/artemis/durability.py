@@ -12,7 +12,7 @@ from momlint.model.network.durability import lost_by, unknown
 from momlint.model.network.locations import At, Token
 from momlint.readers.products.artemis.model import ArtemisServer, is_match
 from momlint.readers.products.xml_syntax import XmlElement
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 
 class _Removal(NamedTuple):

@@ -29,9 +29,9 @@ from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.journals import Journal
 from momlint.readers.products.script_launch import LaunchSignature, ScriptLaunch
 from momlint.source.files import File
-from momlint.source.generated import TextBuilder, embedded
+from momlint.source.generated_text import TextBuilder, embedded
 from momlint.source.origin import Sourced
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 from momlint.source.values import Scalar
 
 _SIGNATURE: Final = LaunchSignature(

@@ -34,7 +34,7 @@ from momlint.readers.products.artemis.model import (
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.xml_values import DECLARE_LINKS
 from momlint.source.gaps import is_unread
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 
 def transfers(brokers: Sequence[Broker], peers: Peers) -> Iterator[Transfer]:

@@ -25,7 +25,7 @@ from momlint.source.decoding import Text
 from momlint.source.files import File
 from momlint.source.json_values import parse_json
 from momlint.source.origin import Sourced
-from momlint.source.template_variables import PLACEHOLDER, unknown_names
+from momlint.source.placeholders import PLACEHOLDER, unknown_names
 from momlint.source.values import Invalid, PackagingFile, Scalar, Table, Value
 
 #: The largest number of segments in a key. Real keys have up to ten.

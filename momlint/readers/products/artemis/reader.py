@@ -31,7 +31,7 @@ from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.xml_syntax import XmlElement
 from momlint.source.files import File
 from momlint.source.origin import Sourced
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: The default names from `artemis create`, which do not identify a broker.
 _DEFAULT_NAMES: Final = frozenset(("0.0.0.0", "localhost", "127.0.0.1", ""))

@@ -26,7 +26,7 @@ from momlint.readers.products.artemis.uris import options
 from momlint.readers.products.java_security import is_clear, login_modules, shown_secret, users_in
 from momlint.readers.products.xml_syntax import XmlElement
 from momlint.source.gaps import Effect
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: The default cluster login. A core bridge also uses it by default, whatever the broker's own cluster login is.
 _DEFAULT: Final = Credentials("ACTIVEMQ.CLUSTER.ADMIN.USER", "CHANGE ME!!")

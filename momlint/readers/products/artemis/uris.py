@@ -9,7 +9,7 @@ from urllib.parse import unquote
 from momlint.model.network.addresses import Address, read_address
 from momlint.model.network.locations import Token
 from momlint.readers.products.xml_syntax import XmlElement
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: URI schemes that do not name a host.
 _NO_HOST: Final = ("vm:", "invm:", "udp:", "jgroups:")

@@ -24,7 +24,7 @@ from momlint.readers.products.catalogues import Definition, catalogue_of
 from momlint.readers.products.catalogues.checking import MAX_FAULTS, WrittenSetting, keys_below, setting_problems
 from momlint.readers.products.support import support_of
 from momlint.readers.products.xml_syntax import XmlElement
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: Attributes of XML itself, without their prefix.
 _XML_ATTRIBUTES: Final = frozenset({"xmlns", "xsi", "xi", "base", "schemaLocation", "lang", "space", "id"})

@@ -31,7 +31,7 @@ from momlint.readers.products.aws.model import AwsLink, AwsStack, Entity, Kind
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.linker import Linker
-from momlint.source.collector import collector_paused
+from momlint.source.garbage_collector import collector_paused
 from momlint.source.node_names import NodeNames, NodeNaming
 from momlint.source.values import Scalar
 

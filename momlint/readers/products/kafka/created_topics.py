@@ -14,7 +14,7 @@ from momlint.readers.formats.containers import ApiRequest
 from momlint.readers.products.kafka.model.declared import TOPICS
 from momlint.readers.products.kafka.model.servers import KafkaServer
 from momlint.readers.products.managed import BrokerData, BrokerImports, ImportedObject, as_integer, field_of
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 from momlint.source.values import Table, overlaid
 
 #: The fields that a script may also apply with commands that no reader translates.

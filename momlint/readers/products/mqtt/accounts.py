@@ -26,7 +26,7 @@ from momlint.readers.products.mqtt.connections import refuses_user
 from momlint.readers.products.mqtt.filters import SYNTAX, intersection, is_filter
 from momlint.readers.products.mqtt.server import ListenerAccess, server_of
 from momlint.readers.products.topic_rights import TopicRight, topic_of, topology_filters
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 _ACTIONS: Final[dict[Direction, str]] = {"reads": "read", "writes": "write"}
 #: What a listener without an ACL allows.

@@ -17,7 +17,7 @@ from momlint.readers.products.mqtt.mosquitto_syntax import CONVERT, first_joined
 from momlint.source.decoding import decode
 from momlint.source.files import File
 from momlint.source.origin import Sourced
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: The largest number of filters that one link may have after an ACL is applied.
 MAX_FILTERS: Final = 500

@@ -25,7 +25,7 @@ from momlint.readers.products.mqtt.sessions import WITH_QOS, bridge_durability, 
 from momlint.readers.products.settings import widest_filter
 from momlint.readers.products.templates import has_block
 from momlint.source.gaps import Effect
-from momlint.source.template_variables import MAY_BE_TEMPLATE, unknown_names
+from momlint.source.placeholders import MAY_BE_TEMPLATE, unknown_names
 
 #: For each direction of a topic line: whether it sends, and whether it receives.
 DIRECTIONS: Final = {"out": (True, False), "in": (False, True), "both": (True, True)}

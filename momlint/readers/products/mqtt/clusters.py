@@ -22,7 +22,7 @@ from momlint.readers.products.mqtt.hocon_syntax import entry_at
 from momlint.readers.products.mqtt.server import server_of
 from momlint.readers.products.settings import NOT_MODELLED
 from momlint.source.origin import Sourced
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 
 def read_seeds(broker: BrokerBuilder, root: Map, environment: Mapping[str, Sourced]) -> frozenset[str]:

@@ -51,7 +51,7 @@ from momlint.readers.products.settings import (
 )
 from momlint.readers.products.support import support_of
 from momlint.source.gaps import Effect
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 _EGRESS_TOPIC: Final = ("egress", "remote", "topic")
 

@@ -13,7 +13,7 @@ from momlint.readers.formats.containers import Container
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.settings import add_text
-from momlint.source.generated import TextBuilder
+from momlint.source.generated_text import TextBuilder
 from momlint.source.origin import Sourced
 from momlint.source.values import Scalar
 

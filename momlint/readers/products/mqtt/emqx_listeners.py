@@ -25,7 +25,7 @@ from momlint.readers.products.mqtt.hocon_syntax import entry_at, is_off, is_set,
 from momlint.readers.products.mqtt.server import add_hosts, add_ports
 from momlint.readers.products.settings import NOT_MODELLED
 from momlint.readers.products.support import support_of
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 _DEFAULT_PORTS: Final = {"tcp": 1883, "ssl": 8883, "ws": 8083, "wss": 8084}
 _SERVICES: Final = {"tcp": SERVES_MQTT, "ssl": SERVES_MQTT, "ws": SERVES_WEBSOCKETS, "wss": SERVES_WEBSOCKETS}

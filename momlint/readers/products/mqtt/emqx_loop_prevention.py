@@ -27,7 +27,7 @@ from momlint.readers.products.mqtt.server import BridgeFlag, Echo, server_of
 from momlint.readers.products.settings import NOT_MODELLED
 from momlint.readers.products.support import support_of
 from momlint.source.gaps import Effect
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 
 def prevent_echoes(

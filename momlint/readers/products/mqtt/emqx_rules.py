@@ -35,7 +35,7 @@ from momlint.readers.products.settings import (
 from momlint.readers.products.support import support_of
 from momlint.readers.products.templates import has_block
 from momlint.source.gaps import Effect
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 _CLIENT_EVENT: Final = re.compile(r"\$events/(?:client[_/](?:conn|disconn)|session[_/]|sys/)")
 _OTHER_INPUT: Final = re.compile(r"\$(?:events|bridges|sources|SYS|delayed|share|queue)/")

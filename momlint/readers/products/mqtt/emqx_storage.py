@@ -16,7 +16,7 @@ from momlint.readers.products.data_folders import FolderLayout, data_folder
 from momlint.readers.products.executable_launch import Startup
 from momlint.readers.products.mqtt.hocon_syntax import entry_at, is_off, last_entries, map_of, text_of
 from momlint.readers.products.mqtt.server import MessageStorage, Storage
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 _IMAGE: Final = FolderLayout(
     ("/opt/emqx/etc", "/opt/emqx/log", "/opt/emqx/plugins"),

@@ -28,7 +28,7 @@ from momlint.readers.products.config_tree import (
 )
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.templates import MAX_GROWTH, FilledTemplate, has_hidden, report_gap, reveal
-from momlint.source.template_variables import expand
+from momlint.source.placeholders import expand
 
 #: What may separate two fields or items: white space, commas, a byte order mark, ``# comments`` and ``// comments``.
 _BLANK: Final = re.compile(r"(?:[\s,\ufeff]|#[^\n]*|//[^\n]*)+")

@@ -39,7 +39,7 @@ from momlint.readers.products.mqtt.sessions import session_durability, with_sess
 from momlint.readers.products.settings import NOT_MODELLED
 from momlint.readers.products.support import support_of
 from momlint.source.gaps import Effect
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 
 def link(brokers: Sequence[Broker], peers: Peers) -> Linked:

@@ -77,7 +77,7 @@ from momlint.readers.products.support import support_of
 from momlint.readers.products.templates import report_gap
 from momlint.source.files import File, Files
 from momlint.source.gaps import Effect
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: The stock image's file that admits every client on every interface. From 2.1, its default file does too.
 _OPEN_CONFIG: Final = "/mosquitto-no-auth.conf"

@@ -21,7 +21,7 @@ from momlint.readers.products.mqtt.connections import (
     logins_of,
 )
 from momlint.readers.products.mqtt.mosquitto_syntax import MosquittoLine, flag_of
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 _WORDING: Final = {
     Mismatch.DEFAULT_LOOPBACK: RefusalWording(

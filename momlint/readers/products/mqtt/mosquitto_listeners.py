@@ -47,7 +47,7 @@ from momlint.readers.products.mqtt.server import ListenerAccess, add_hosts, serv
 from momlint.readers.products.mqtt.sessions import QUEUEING, per_listener_queue, queue_limits
 from momlint.readers.products.support import support_of
 from momlint.source.files import File
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 _PLUGINS: Final = ("plugin", "auth_plugin", "global_plugin", "plugin_load", "plugin_use")
 _PER_LISTENER: Final = ("acl_file", "allow_anonymous", "password_file", "psk_file", "plugin", "auth_plugin")

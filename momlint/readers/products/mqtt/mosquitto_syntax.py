@@ -18,7 +18,7 @@ from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.support import support_of
 from momlint.readers.products.templates import FilledTemplate, has_hidden, reveal
 from momlint.source.decoding import Text
-from momlint.source.template_variables import MAY_BE_TEMPLATE
+from momlint.source.placeholders import MAY_BE_TEMPLATE
 
 #: The settings that affect routing, such as ``topic`` and ``remote_clientid``. They make a template block matter.
 _ROUTING: Final = re.compile(

@@ -27,7 +27,7 @@ from momlint.readers.products.executable_launch import Startup
 from momlint.readers.products.mqtt.mosquitto_syntax import MosquittoLine, is_known, section_of
 from momlint.readers.products.settings import MAX_UNKNOWN, refuse, report_unknown_setting
 from momlint.readers.products.support import support_of
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 _ALIASES: Final = {"clientid": "remote_clientid", "username": "remote_username", "password": "remote_password"}
 #: The settings that may occur only once for a bridge, a listener or the broker.

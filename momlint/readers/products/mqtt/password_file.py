@@ -12,7 +12,7 @@ from typing import Final
 from momlint.model.network.passwords import Password, Pbkdf2Hash, PlainPassword, SaltedHash
 from momlint.model.network.users import User
 from momlint.readers.products.container_files import is_stand_in
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: The salt has 12 bytes, or 64 from Mosquitto 2.1. The digest has 64.
 _HASH: Final = re.compile(

@@ -34,7 +34,7 @@ from momlint.readers.products.settings import NOT_MODELLED, open_config, peer_ad
 from momlint.readers.products.support import support_of
 from momlint.readers.products.templates import report_gap
 from momlint.source.files import File
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 
 def read(file: File, context: ReaderContext) -> BrokerBuilder:

@@ -19,7 +19,7 @@ from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.linker import Linker
 from momlint.readers.products.mqtt.server import server_of
 from momlint.source.gaps import Effect, Gap
-from momlint.source.template_variables import PLACEHOLDER, unknown_names
+from momlint.source.placeholders import PLACEHOLDER, unknown_names
 
 SAMPLE: Final = re.compile(r"<[\w-]+>")
 

@@ -24,7 +24,7 @@ from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.catalogues import leading_number
 from momlint.readers.products.mqtt.filters import overlap
 from momlint.readers.products.mqtt.server import server_of
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: The general settings of Mosquitto and VerneMQ that decide what a broker queues.
 QUEUEING: Final = ("persistent_client_expiration", "queue_qos0_messages", "max_offline_messages", "max_qos")

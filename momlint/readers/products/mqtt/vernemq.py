@@ -76,7 +76,7 @@ from momlint.readers.products.settings import (
 from momlint.readers.products.support import support_of
 from momlint.readers.products.templates import FilledTemplate, has_hidden, hide, report_gap, reveal
 from momlint.source.files import File
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: The image uses this file unchanged, and then ignores the settings in the environment.
 _LOCAL: Final = "/etc/vernemq/vernemq.conf.local"

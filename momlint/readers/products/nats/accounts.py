@@ -27,7 +27,7 @@ from momlint.readers.products.nats.values import list_of, maps_of, text_of, toke
 from momlint.readers.products.refused_links import report_missing
 from momlint.readers.products.settings import NOT_MODELLED, refuse, widest_filter
 from momlint.source.gaps import Effect
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 
 @dataclass(slots=True)

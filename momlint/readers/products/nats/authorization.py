@@ -10,7 +10,7 @@ from momlint.readers.products.nats.accounts import Accounts
 from momlint.readers.products.nats.operator_mode import OPERATOR, RESOLVER, read_operator
 from momlint.readers.products.nats.server import NatsUser
 from momlint.readers.products.nats.values import block_of, is_on, known_text, list_of, text_of
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 
 def read_authorization(accounts: Accounts, root: Map, context: ReaderContext) -> None:

@@ -10,7 +10,7 @@ from collections.abc import Collection
 from typing import Final
 
 from momlint.readers.products.certificates import CertificateName
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: A user that only a certificate with this common name, or with a host name of one label, can be.
 _PLAIN_USER: Final = re.compile(r"CN=[\w.-]+|[\w-]+")

@@ -31,7 +31,7 @@ from momlint.readers.products.nats.stated_values import StatedValues, may_admit,
 from momlint.readers.products.nats.user_lists import signer_login
 from momlint.readers.products.nats.validation import assumed
 from momlint.readers.products.nats.values import block_of, text_of
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 _TLS_FIRST: Final = ("handshake_first", "first", "immediate")
 _LEAF_USER_ADVICE: Final = "log in as a user that the hub accepts for leaf nodes"

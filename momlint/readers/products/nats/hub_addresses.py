@@ -28,7 +28,7 @@ from momlint.model.network.replicas import replica_cause
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.nats.meshes import Meshes, may_have_gateway
 from momlint.readers.products.nats.server import LeafRemote, NatsUser, server_of
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: The condition in `Route.assumes` of a remote that relies on learnt addresses.
 LEARNT = "learnt-addresses"

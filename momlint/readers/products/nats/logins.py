@@ -20,7 +20,7 @@ from momlint.readers.products.nats.server import (
 )
 from momlint.readers.products.settings import NOT_MODELLED
 from momlint.source.gaps import Effect
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 _NAME_CERTIFICATE: Final = "commit the remote's certificate without its key, or name that file after the hub's user"
 

@@ -20,7 +20,7 @@ from momlint.readers.products.nats.subjects import (
     reaches_into,
 )
 from momlint.readers.products.nats.values import is_on, tokens_of
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: The largest number of subjects in one set of permissions or mappings that momlint evaluates.
 MAX_SUBJECTS: Final = 200

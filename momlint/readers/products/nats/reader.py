@@ -45,7 +45,7 @@ from momlint.readers.products.settings import open_config, peer_address
 from momlint.readers.products.support import support_of
 from momlint.source.files import File
 from momlint.source.gaps import Effect
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 PORTS: Final = {"client": 4222, "cluster": 6222, "leafnodes": 7422, "gateway": 7222}
 

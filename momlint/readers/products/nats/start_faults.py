@@ -24,7 +24,7 @@ from momlint.readers.products.nats.size_limits import DEFAULT_PAYLOAD, stated_si
 from momlint.readers.products.nats.stated_values import StatedValues
 from momlint.readers.products.nats.values import block_of, is_on, known_text, list_of, text_of
 from momlint.source.origin import Sourced
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 _SWITCHES: Final = re.compile(
     r"D|DVV?|T|VV?|debug|h|help|help_tls|jetstream|js|logtime|logtime_utc|no_advertise|s|syslog|t|tls|tlsverify|trace|v"

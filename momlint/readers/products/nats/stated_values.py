@@ -20,8 +20,7 @@ from momlint.readers.products.container_files import is_stand_in
 from momlint.readers.products.nats.server import server_of
 from momlint.readers.products.nats.values import block_of
 from momlint.readers.products.templates import hide, reveal
-from momlint.source.template_tags import TAG
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import TAG, unknown_names
 
 _BCRYPT: Final = re.compile(r"\$2[abxy]\$[0-9]{2}\$[./A-Za-z0-9]*")
 _VARIABLE: Final = re.compile(r"\$([A-Za-z_][\w-]*)")

@@ -11,7 +11,7 @@ from momlint.findings import Problem
 from momlint.readers.formats.containers import ApiRequest, ClientCall
 from momlint.readers.formats.strings import unknown_value
 from momlint.readers.products.nats.packaging.api import tables_of, unlisted
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 from momlint.source.values import Invalid, Scalar, Table, Value, overlaid, walk
 
 #: The most copies that a stream can have.

@@ -20,7 +20,7 @@ from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.settings import refuse
 from momlint.readers.products.templates import has_hidden, reveal
 from momlint.source.decoding import Text
-from momlint.source.template_variables import expand
+from momlint.source.placeholders import expand
 
 #: What may separate two entries or items: white space, commas, semicolons, ``# comments`` and ``// comments``.
 _BLANK: Final = re.compile(r"(?:[ \t\r\n,;]|#[^\n]*|//[^\n]*)+")

@@ -16,7 +16,7 @@ from momlint.readers.products.nats.operator_mode import OPERATOR, RESOLVER
 from momlint.readers.products.nats.server import LEAF, LEAF_OVER_WEBSOCKET, NatsServer, admits_leaves_without_login
 from momlint.readers.products.nats.stated_values import StatedValues
 from momlint.readers.products.nats.values import block_of, is_on, list_of, text_of, tokens_of
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: The service that each value of ``allowed_connection_types`` permits.
 _SERVICES: Final = {

@@ -16,7 +16,7 @@ from momlint.readers.products.nats.subjects import mapping_fault
 from momlint.readers.products.nats.values import block_of, is_on, known_text, list_of, tokens_of
 from momlint.readers.products.settings import MAX_UNKNOWN, refuse, report_unknown_setting
 from momlint.readers.products.support import support_of
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 
 def assumed(version: Version) -> str:

@@ -8,7 +8,7 @@ from momlint.base.phrasing import phrase
 from momlint.model.network.locations import Token
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.config_tree import ConfigEntry, ConfigScalar, Items, Map, Value
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 
 def text_of(entry: ConfigEntry | None) -> Token | None:

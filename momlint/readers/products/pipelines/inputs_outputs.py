@@ -24,7 +24,7 @@ from momlint.readers.products.kafka.mirrors.flows import read_topic_list
 from momlint.readers.products.mqtt.filters import is_filter, overlap
 from momlint.readers.products.pipelines.model import DECLARE, Terminal, condition
 from momlint.readers.products.settings import widest_filter
-from momlint.source.template_variables import PLACEHOLDER, unknown_names
+from momlint.source.placeholders import PLACEHOLDER, unknown_names
 from momlint.source.values import Scalar, Table
 
 PROTOCOLS: Final[dict[str, Protocol]] = {

@@ -27,9 +27,9 @@ from momlint.readers.products.support import support_of
 from momlint.readers.products.text import read_text
 from momlint.source.files import File
 from momlint.source.gaps import Gap
-from momlint.source.template_variables import unknown_names
-from momlint.source.value_parsing import parse
+from momlint.source.placeholders import unknown_names
 from momlint.source.values import Invalid, PackagingFile, Scalar, Table, Value, folder_of, walk
+from momlint.source.yaml_values import parse
 
 #: The largest number of inputs, outputs and wrappers in one pipeline, after resources are resolved.
 MAX_COMPONENTS: Final = 100

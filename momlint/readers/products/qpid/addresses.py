@@ -32,7 +32,7 @@ from momlint.readers.products.refused_links import report_missing
 from momlint.readers.products.settings import refuse
 from momlint.readers.products.support import support_of
 from momlint.source.gaps import Effect
-from momlint.source.template_variables import PLACEHOLDER, unknown_names
+from momlint.source.placeholders import PLACEHOLDER, unknown_names
 
 _COPIES: Final = {"multicast": True, "balanced": False, "closest": False}
 _ADVICE: Final = "give every router an `address` section for it with `distribution: multicast`"

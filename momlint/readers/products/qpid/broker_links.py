@@ -41,7 +41,7 @@ from momlint.model.network.protocols import Family
 from momlint.readers.products.linker import Linker
 from momlint.readers.products.qpid.addresses import best_matches, normalised
 from momlint.readers.products.qpid.model import ROUTER_ROLES, AutoLink, LinkRoute, QpidRouter, router_of
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 _REVIEW: Final = "make sure that its messages cannot return to it, and then suppress this note"
 

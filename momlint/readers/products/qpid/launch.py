@@ -23,7 +23,7 @@ from momlint.readers.products.qpid.security import certificate_prerequisites, is
 from momlint.readers.products.qpid.syntax import parse
 from momlint.readers.products.settings import add_text, open_config, report_unread
 from momlint.source.files import File
-from momlint.source.generated import embedded
+from momlint.source.generated_text import embedded
 from momlint.source.origin import Sourced
 from momlint.source.values import Scalar
 

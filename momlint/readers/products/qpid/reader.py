@@ -27,7 +27,7 @@ from momlint.readers.products.qpid.syntax import RouterSection, parse
 from momlint.readers.products.settings import MAX_UNKNOWN, open_config, peer_address, refuse, report_unknown_setting
 from momlint.readers.products.support import support_of
 from momlint.source.files import File
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 _MODES: Final = ("standalone", "interior", "edge")
 _ROLES: Final = ("normal", "route-container", "inter-network", *ROUTER_ROLES)

@@ -16,7 +16,7 @@ from momlint.readers.products.container_files import StockImage, file_prerequisi
 from momlint.readers.products.qpid.addresses import is_enabled, may_be_enabled
 from momlint.readers.products.qpid.model import RouterConnector
 from momlint.readers.products.qpid.syntax import RouterSection
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 _SERVICE: Final = "amqp10"
 _STOCK_IMAGE: Final = re.compile(r"quay\.io/(?:interconnectedcloud/qdrouterd|skupper/skupper-router)")

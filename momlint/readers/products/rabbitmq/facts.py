@@ -29,7 +29,7 @@ from momlint.readers.products.rabbitmq.exchanges.topics import topic_filter
 from momlint.readers.products.rabbitmq.model import rabbit
 from momlint.readers.products.rabbitmq.objects.declarations import DeclaredExchange, RabbitPolicy, RabbitQueue, Vhost
 from momlint.readers.products.rabbitmq.objects.users import ACCESS
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: The policy key of each field of `Limits`.
 _LIMIT_KEYS: Final = ("message-ttl", "max-length", "max-length-bytes", "overflow", "delivery-limit", "expires")

@@ -28,7 +28,7 @@ from momlint.readers.products.rabbitmq.objects.store import key_of
 from momlint.readers.products.rabbitmq.reading.definitions import replay
 from momlint.readers.products.rabbitmq.syntax.json_objects import JsonObject
 from momlint.source.gaps import Gap
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 from momlint.source.values import Scalar, Table, overlaid, rewritten, text_at
 
 #: The sections of a definitions file, each with the key that locates an entry.

@@ -46,7 +46,7 @@ from momlint.readers.products.text import read_text
 from momlint.source.files import File
 from momlint.source.gaps import Aspect, gap, limited_to
 from momlint.source.origin import Sourced
-from momlint.source.template_variables import depends_on, unknown_lines, unknown_names
+from momlint.source.placeholders import depends_on, unknown_lines, unknown_names
 
 _SIGNATURE: Final = LaunchSignature(
     image=r"rabbitmq",

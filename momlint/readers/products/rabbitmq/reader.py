@@ -20,7 +20,7 @@ from momlint.readers.products.rabbitmq.reading.shovels import read_shovel
 from momlint.readers.products.rabbitmq.reading.static_shovels import read_static_shovels
 from momlint.readers.products.text import read_text
 from momlint.source.files import File
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 from momlint.source.values import text_at
 
 

@@ -7,9 +7,9 @@ from collections.abc import Sequence
 
 from momlint.readers.products.tree_writer import TreeNode, TreeWriter
 from momlint.source import read_source
-from momlint.source.nodes import MappingNode, Node, ScalarNode, SequenceNode
 from momlint.source.patching import Unpatchable
 from momlint.source.writer import EditSite
+from momlint.source.yaml_nodes import MappingNode, Node, ScalarNode, SequenceNode
 
 
 class RabbitMQWriter(TreeWriter):

@@ -22,7 +22,7 @@ from momlint.prove.certificates.bridged.deliveries import check_deliveries
 from momlint.prove.certificates.bridged.loops import Unproved
 from momlint.report import json as json_report
 from momlint.report import markdown
-from momlint.source.readers import read_any
+from momlint.source.reader import read_any
 from tests.prove.bridged.requirements import client_oracle
 from tests.prove.bridged.requirements.client_hops import RUN, hop, line
 from tests.support.budget import seeds

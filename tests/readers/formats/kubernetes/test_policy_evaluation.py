@@ -11,8 +11,8 @@ from momlint.readers.formats.kubernetes.policies.reading import read_policy
 from momlint.readers.formats.kubernetes.policies.selectors import ABSENT, PodEndpoint
 from momlint.readers.formats.reachability import Creator, Direction, Namespace, PodIdentity
 from momlint.source.decoding import Text
-from momlint.source.value_parsing import parse
 from momlint.source.values import PackagingFile
+from momlint.source.yaml_values import parse
 from tests.support.budget import seeds
 
 NAMESPACES = {"default": {}, "mine": {"project": "myproject", "user": "alice"}, "other": {"user": "bob"}}

@@ -23,7 +23,7 @@ from momlint.readers.formats.terraform.roots import Root, find_roots
 from momlint.readers.formats.terraform.states import state_of
 from momlint.readers.formats.terraform.terragrunt_files import UNIT
 from momlint.readers.formats.terraform.variables import ModuleEnvironment, read_values
-from momlint.source.collector import collector_paused
+from momlint.source.garbage_collector import collector_paused
 from momlint.source.values import Invalid
 
 

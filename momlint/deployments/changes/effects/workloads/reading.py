@@ -28,7 +28,7 @@ from momlint.readers.formats.filesystem import FixedValues
 from momlint.readers.formats.model import Project, Service, ServiceDefinition, real_place
 from momlint.readers.formats.terraform import MODULE_SUFFIXES
 from momlint.readers.products.managed import BrokerImports, as_bytes, field_of
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 from momlint.source.values import Table, Value, text_at
 
 NODE_NAME: Final = "node name"

@@ -11,7 +11,7 @@ from momlint.model.facts.stores import DataFolder
 from momlint.readers.formats.filesystem import Volume, below
 from momlint.readers.formats.model import Project, Service, ServiceDefinition, real_place
 from momlint.readers.products.managed import as_boolean, value_at
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 from momlint.source.values import Scalar, Table, Value, text_at, walk
 
 DATA_FOLDER = "data folder"

@@ -15,8 +15,8 @@ from momlint.readers.formats.kubernetes import document_ranges, without_blobs
 from momlint.readers.formats.kubernetes.model.cluster import dns_names
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject
 from momlint.readers.formats.reachability import MACHINE, AddressClaim, hosts_in
-from momlint.source.value_parsing import parse
 from momlint.source.values import Invalid, PackagingFile, Table, Value, text_at, walk
+from momlint.source.yaml_values import parse
 
 #: The keys under which a route names the Services behind it.
 _BACKENDS = frozenset(("backendRefs", "backend", "services", "to", "alternateBackends", "destination", "upstreams"))

@@ -19,7 +19,7 @@ from momlint.readers.formats.kubernetes.model.objects import ExposedAddress, Kub
 from momlint.readers.formats.kubernetes.model.workloads import POD_INDEX, POD_NAME, replica_count, selector
 from momlint.readers.formats.kubernetes.parsing.fields import resource_gaps
 from momlint.readers.formats.model import Service
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 from momlint.source.values import Table
 
 

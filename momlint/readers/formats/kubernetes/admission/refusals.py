@@ -14,7 +14,7 @@ from momlint.readers.formats.kubernetes import KUSTOMIZATIONS
 from momlint.readers.formats.kubernetes.discovery.inventory import inventory_of, listed_elsewhere
 from momlint.readers.formats.kubernetes.model.cluster import KubernetesCluster
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 from momlint.source.values import YAML_BOOLEANS, Scalar, Table, Value, text_at
 
 #: The folders in which the tests of a program keep partial resources.

@@ -15,9 +15,9 @@ from momlint.readers.formats.kubernetes.model.mappings import is_on, merged
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, tables, unknown
 from momlint.readers.formats.kubernetes.model.value_patches import with_setting
 from momlint.source.decoding import Text
-from momlint.source.generated import embedded
-from momlint.source.value_parsing import parse
+from momlint.source.generated_text import embedded
 from momlint.source.values import Invalid, PackagingFile, Scalar, Table, join
+from momlint.source.yaml_values import parse
 
 
 class ReleaseValues(NamedTuple):

@@ -10,8 +10,8 @@ from momlint.base.phrasing import phrase
 from momlint.readers.formats.kubernetes.model.mappings import build, is_on, merged, section
 from momlint.readers.formats.kubernetes.model.objects import number, substituted
 from momlint.source.decoding import Text
-from momlint.source.value_parsing import parse
 from momlint.source.values import Invalid, PackagingFile, Scalar, Table, Value, rewritten
+from momlint.source.yaml_values import parse
 
 
 class RefusedValues(Invalid):

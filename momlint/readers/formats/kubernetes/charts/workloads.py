@@ -9,7 +9,7 @@ from momlint.readers.formats.containers import ApiRequest
 from momlint.readers.formats.filesystem import FixedValues
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject
 from momlint.readers.formats.kubernetes.model.pod_sets import UNKNOWN_VALUE, PodSet
-from momlint.source.generated import TextBuilder
+from momlint.source.generated_text import TextBuilder
 from momlint.source.values import Scalar, Table
 
 #: The labels that charts give a pod besides those that select it.

@@ -20,7 +20,7 @@ from momlint.readers.formats.kubernetes.model.objects import KubernetesObject
 from momlint.readers.formats.kubernetes.parsing.manifests import Manifest, SuppliedValues, read_manifest
 from momlint.readers.formats.kubernetes.parsing.relevance import references
 from momlint.readers.formats.model import Project
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 from momlint.source.values import Scalar, folder_of, join
 
 MAX_INSTANCES = 32

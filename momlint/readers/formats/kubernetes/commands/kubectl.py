@@ -20,7 +20,7 @@ from momlint.readers.formats.scripts.shell.options import CommandOptions
 from momlint.readers.formats.scripts.shell.state import ProgramCall, Shell
 from momlint.readers.formats.scripts.shell.strings import Str
 from momlint.readers.formats.unread import leftovers
-from momlint.source.env_variables import parse_env
+from momlint.source.env_files import parse_env
 from momlint.source.files import MAX_INCLUDED
 from momlint.source.values import PackagingFile, Scalar
 

@@ -13,7 +13,7 @@ from collections.abc import Iterator, Sequence
 from momlint.readers.formats.scripts.certainty import open_guards
 from momlint.readers.formats.scripts.shell.state import ProgramCall
 from momlint.readers.formats.scripts.shell.strings import Str
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 from momlint.source.values import PackagingFile
 
 _FILLS = re.compile(r"\b(?:envsubst|sed|process|new-app)\b")

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 
 from momlint.readers.formats.kubernetes.model.objects import any_of
 from momlint.readers.formats.scripts.shell.strings import Str, visible
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 from momlint.source.values import PackagingFile
 
 MAX_PLACEHOLDERS = 200

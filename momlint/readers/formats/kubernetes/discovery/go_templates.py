@@ -11,8 +11,8 @@ from collections.abc import Mapping
 
 from momlint.readers.formats.kubernetes.model.objects import ExpansionBudget, substituted
 from momlint.source.decoding import Text
-from momlint.source.value_parsing import parse
 from momlint.source.values import PackagingFile, Scalar, Table, rewritten, walk
+from momlint.source.yaml_values import parse
 
 _ACTION = r"\{\{(?:`[^`]{0,2000}`|[^`]){0,2000}?\}\}"
 _COMMENT = r"(?s:\{\{-? */\*.{0,5000}?\*/ *-?\}\})"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from momlint.base.compound_names import misspells
 from momlint.readers.formats.kubernetes.discovery.inventory import listed_elsewhere
 from momlint.readers.formats.kubernetes.model.cluster import KubernetesCluster
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 from momlint.source.values import Scalar
 
 

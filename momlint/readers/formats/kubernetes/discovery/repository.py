@@ -20,8 +20,8 @@ from momlint.readers.formats.kubernetes import document_ranges
 from momlint.readers.formats.kubernetes.discovery.go_templates import parse_template
 from momlint.readers.formats.searched_folders import is_vendor
 from momlint.source.decoding import as_utf8
-from momlint.source.value_parsing import parse
 from momlint.source.values import Invalid, PackagingFile, Scalar, Table, folder_of, join, text_at
+from momlint.source.yaml_values import parse
 
 YAML = (".yaml", ".yml")
 #: The names of the files to read: ``values.yaml``, ``deploy.sh``, ``Makefile``, or any name without a dot.

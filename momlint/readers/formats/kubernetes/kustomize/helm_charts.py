@@ -13,8 +13,8 @@ from momlint.readers.formats.kubernetes.kustomize.patches import PATCHES
 from momlint.readers.formats.kubernetes.kustomize.tree import KustomizationTree, derived_entries
 from momlint.readers.formats.kubernetes.model.mappings import merged
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject
-from momlint.source.value_parsing import parse
 from momlint.source.values import Table, walk
+from momlint.source.yaml_values import parse
 
 _UNREAD_KEYS: Final = ("nameTemplate", "valuesMerge")
 _GENERATED_KINDS: Final = ("", "StatefulSet", "Service", "ConfigMap", "Secret")

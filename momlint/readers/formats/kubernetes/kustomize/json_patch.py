@@ -6,8 +6,8 @@ import re
 from collections.abc import Sequence
 
 from momlint.readers.formats.kubernetes.kustomize.strategic_merge import Inexact
-from momlint.source.value_parsing import MAX_DEPTH, MAX_VALUES
 from momlint.source.values import Scalar, Table, Value, overlaid, text_at
+from momlint.source.yaml_values import MAX_DEPTH, MAX_VALUES
 
 #: The number of values that one patch may copy or move.
 _MAX_COPIED = 10_000

@@ -47,7 +47,7 @@ from momlint.readers.formats.model import Project
 from momlint.readers.formats.unread import leftovers
 from momlint.source.decoding import decode
 from momlint.source.gaps import Effect, with_effect
-from momlint.source.generated import TextBuilder
+from momlint.source.generated_text import TextBuilder
 from momlint.source.values import Invalid, Scalar, Table, folder_of, join, walk
 from momlint.source.workspace import RenderSettings
 

@@ -24,8 +24,8 @@ from momlint.readers.formats.kubernetes.parsing.relevance import (
     with_unknown_stores,
 )
 from momlint.source.decoding import Text
-from momlint.source.value_parsing import parse
 from momlint.source.values import Invalid, PackagingFile, Scalar, Table
+from momlint.source.yaml_values import parse
 
 PATCHES = ("patches", "patchesStrategicMerge", "patchesJson6902")
 

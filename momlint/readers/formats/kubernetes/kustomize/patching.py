@@ -23,8 +23,8 @@ from momlint.readers.formats.kubernetes.parsing import app_template
 from momlint.readers.formats.kubernetes.parsing.manifests import with_variables
 from momlint.readers.formats.kubernetes.parsing.relevance import RELEASES
 from momlint.source.decoding import Text
-from momlint.source.value_parsing import parse_values
 from momlint.source.values import Invalid, Scalar, Table, Value, overlaid, text_at
+from momlint.source.yaml_values import parse_values
 
 _ENTRY_KEYS: Final = frozenset(("path", "patch", "target", "options"))
 _IDENTITY: Final = (("apiVersion",), ("kind",), ("metadata", "name"), ("metadata", "namespace"))

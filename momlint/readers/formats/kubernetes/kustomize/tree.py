@@ -18,8 +18,8 @@ from momlint.readers.formats.known_products import Products
 from momlint.readers.formats.kubernetes import KUSTOMIZATIONS
 from momlint.readers.formats.kubernetes.charts.sources import ChartSource
 from momlint.readers.formats.kubernetes.kustomize.add_ons import add_on_guess, is_add_on
-from momlint.source.value_parsing import parse
 from momlint.source.values import Invalid, PackagingFile, Scalar, Table, join, walk
+from momlint.source.yaml_values import parse
 
 MAX_DEPTH = 32
 GENERATORS = {"configMapGenerator": "ConfigMap", "secretGenerator": "Secret"}

@@ -20,7 +20,7 @@ from momlint.readers.formats.kubernetes.model.external_secrets import TemplatedS
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject
 from momlint.readers.formats.kubernetes.model.pod_sets import PodSet
 from momlint.readers.formats.model import Project
-from momlint.source.generated import TextBuilder
+from momlint.source.generated_text import TextBuilder
 from momlint.source.values import Invalid, Scalar, Table
 
 

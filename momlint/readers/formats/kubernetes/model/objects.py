@@ -16,8 +16,8 @@ from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.readers.formats.kubernetes.model.credentials import mark_secret
 from momlint.readers.formats.packaging import Operator
-from momlint.source.generated import MAX_CHARACTERS
-from momlint.source.template_variables import MAX_NAME_LENGTH
+from momlint.source.generated_text import MAX_CHARACTERS
+from momlint.source.placeholders import MAX_NAME_LENGTH
 from momlint.source.values import InterpolationEdit, Invalid, Scalar, Table, table_of, walk
 
 #: The longest string that variables may expand to. A ConfigMap holds about as much.

@@ -7,8 +7,8 @@ from collections.abc import Iterator
 
 from momlint.readers.formats.allow_lists import allow_lists
 from momlint.source.decoding import Text
-from momlint.source.value_parsing import parse_values
 from momlint.source.values import Invalid, PackagingFile, Scalar, Table, Value, walk
+from momlint.source.yaml_values import parse_values
 
 #: The workloads whose container lists a patch merges by name.
 MERGED = ("Deployment", "StatefulSet", "DaemonSet")

@@ -8,8 +8,8 @@ from typing import Final
 
 from momlint.readers.formats.kubernetes.model.objects import substituted
 from momlint.source.decoding import Text
-from momlint.source.value_parsing import parse_values
 from momlint.source.values import Invalid, Scalar, Table
+from momlint.source.yaml_values import parse_values
 
 _CODE: Final = r"""(?:"(?:[^"\\\n]|\\.){0,2000}+"|`[^`]{0,2000}+`|[^"`]){0,2000}?"""
 _COMMENT: Final = r"(?s:/\*.{0,5000}?\*/)"

@@ -46,9 +46,9 @@ from momlint.readers.formats.kubernetes.parsing.relevance import (
 from momlint.readers.formats.model import UnreadWorkload
 from momlint.source.gaps import Effect, with_effect
 from momlint.source.json_values import parse_json
-from momlint.source.template_variables import unknown_names
-from momlint.source.value_parsing import MAX_VALUES, parse
+from momlint.source.placeholders import unknown_names
 from momlint.source.values import Invalid, PackagingFile, Scalar, Table, rewritten
+from momlint.source.yaml_values import MAX_VALUES, parse
 
 _VARIABLE = r"\$\{(\w+)\}|\$\{\{(\w+)\}\}"
 #: The fields in which ``--var`` replaces ``${NAME}``, as ``envsubst`` would. The product readers fill in configs.

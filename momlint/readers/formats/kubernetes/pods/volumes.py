@@ -11,7 +11,7 @@ from momlint.readers.formats.filesystem import Mount, below, container_path
 from momlint.readers.formats.kubernetes.model.cluster import KubernetesCluster, Pod
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, tables
 from momlint.source.decoding import Text
-from momlint.source.generated import TextBuilder, embedded
+from momlint.source.generated_text import TextBuilder, embedded
 from momlint.source.values import PackagingFile, Scalar, Table, walk
 
 

@@ -83,7 +83,7 @@ def _go_template(shell: Shell, name: str) -> Str | None:
 
 def _jinja(shell: Shell, name: str) -> Str | None:
     """Render a Jinja file of the repository. Unknown values remain as placeholders."""
-    from momlint.source.jinja.standalone import RenderedFile
+    from momlint.source.jinja.rendering import RenderedFile
 
     template = shell.read(name)
     source = template.pieces[0].source

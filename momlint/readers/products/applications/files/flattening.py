@@ -17,8 +17,8 @@ from momlint.readers.products.applications.settings import UNKNOWN
 from momlint.readers.products.text import read_text
 from momlint.source.files import File
 from momlint.source.origin import Sourced
-from momlint.source.value_parsing import parse_values
 from momlint.source.values import Invalid, PackagingFile, Scalar, Table, Value, folder_of, text_at
+from momlint.source.yaml_values import parse_values
 
 Document: TypeAlias = dict[str, Sourced]
 

@@ -8,8 +8,8 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from momlint.source.value_parsing import MAX_DEPTH
 from momlint.source.values import PackagingFile, Scalar, Table
+from momlint.source.yaml_values import MAX_DEPTH
 
 _SECTION: Final = re.compile(r"\s*+\[++([^\[\]]++)\]")
 _BLOCK: Final = re.compile(r'\s*+"?([\w.-]++)[^{}#;]*+\{\s*+$')

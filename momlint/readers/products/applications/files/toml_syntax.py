@@ -10,8 +10,8 @@ from typing import Final
 import tree_sitter_toml
 from tree_sitter import Language, Node, Parser
 
-from momlint.source.value_parsing import MAX_DEPTH
 from momlint.source.values import PackagingFile, Scalar, Table, Value
+from momlint.source.yaml_values import MAX_DEPTH
 
 _LANGUAGE: Final = Language(tree_sitter_toml.language())
 #: An unquoted variable, as in ``port = ${PORT}``. Telegraf fills it in before it parses the file.

@@ -36,7 +36,7 @@ from momlint.readers.products.applications.settings import (
 )
 from momlint.source.files import File
 from momlint.source.origin import Sourced
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 from momlint.source.values import Invalid, Scalar
 
 Layer: TypeAlias = dict[str, ClientSetting]

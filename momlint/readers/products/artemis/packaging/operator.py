@@ -13,7 +13,7 @@ from momlint.readers.formats.kubernetes.model.cluster import KubernetesCluster, 
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, labels, tables
 from momlint.readers.formats.strings import unknown_value
 from momlint.readers.products.artemis.image import POD_HOME
-from momlint.source.generated import TextBuilder
+from momlint.source.generated_text import TextBuilder
 from momlint.source.values import Invalid, Scalar
 
 #: The largest number of pods that are read from one resource.

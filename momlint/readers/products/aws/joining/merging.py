@@ -32,7 +32,7 @@ from momlint.readers.products.aws.packaging.members import SHARED_KINDS, StackMe
 from momlint.readers.products.aws.packaging.placement import AccountRegions
 from momlint.readers.products.aws.packaging.services import note_openings, service_for
 from momlint.readers.products.aws.packaging.text_search import open_to
-from momlint.source.collector import collector_paused
+from momlint.source.garbage_collector import collector_paused
 
 #: Terraform's name for the provider that has no alias. A template's resources have an empty one.
 _DEFAULT_PROVIDER = "aws"

@@ -46,7 +46,7 @@ from momlint.readers.products.aws.permissions import MANAGED_KEY
 from momlint.readers.products.aws.policies import Statements, fault_in, managed_statement
 from momlint.readers.products.aws.symbols import is_module_output
 from momlint.source.gaps import Effect, gap
-from momlint.source.template_variables import depends_on
+from momlint.source.placeholders import depends_on
 from momlint.source.values import Invalid, Scalar
 
 NODES: tuple[Kind, ...] = ("topic", "queue", "bus", "function")

@@ -26,7 +26,7 @@ from momlint.readers.products.kafka.model.declared import KEY_STORES
 from momlint.readers.products.kafka.model.servers import ANONYMOUS, PROTOCOL_MAP, KafkaServer, StartFault
 from momlint.readers.products.kafka.nodes.listeners import ListenerPlan
 from momlint.readers.products.kafka.nodes.security import login_setting, own_login
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 from momlint.source.values import Scalar
 
 

@@ -39,7 +39,7 @@ from momlint.readers.products.kafka.mirrors.flows import (
     idle_workers_of,
 )
 from momlint.readers.products.kafka.model.servers import DEFAULT_FACTOR, RETENTION_MS, ServerSetting
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: The stores of each cluster, by their names.
 _Stores: TypeAlias = Mapping[str, Mapping[str, Store]]

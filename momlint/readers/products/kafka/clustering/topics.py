@@ -38,7 +38,7 @@ from momlint.readers.products.kafka.model.servers import (
     ServerSetting,
     stated,
 )
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 from momlint.source.values import Scalar
 
 _REASSIGN: Final = "an existing topic also needs a partition reassignment"

@@ -43,9 +43,8 @@ from momlint.source.decoding import Text
 from momlint.source.gaps import as_fault
 from momlint.source.json_values import parse_json
 from momlint.source.origin import Sourced
-from momlint.source.slicing import Slicer
-from momlint.source.template_variables import PLACEHOLDER, unknown_names
-from momlint.source.values import Invalid, PackagingFile, Scalar, Table, Value, folder_of, overlaid
+from momlint.source.placeholders import PLACEHOLDER, unknown_names
+from momlint.source.values import Invalid, PackagingFile, Scalar, Slicer, Table, Value, folder_of, overlaid
 
 #: The largest number of replication connectors that are read from one file or worker.
 MAX_CONNECTORS: Final = 1_000

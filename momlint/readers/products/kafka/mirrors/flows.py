@@ -50,7 +50,7 @@ from momlint.readers.products.properties_syntax import property_values
 from momlint.readers.products.support import support_of
 from momlint.readers.products.text import optional_file
 from momlint.source.gaps import Effect, Gap
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 _IDENTITY: Final = ("IdentityReplicationPolicy", "LegacyReplicationPolicy")
 DEFAULT_POLICY: Final = "DefaultReplicationPolicy"

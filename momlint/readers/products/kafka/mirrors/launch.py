@@ -28,7 +28,7 @@ from momlint.readers.products.kafka.mirrors.sessions import SERVERS, ClientSetti
 from momlint.readers.products.script_launch import LaunchSignature, ScriptLaunch
 from momlint.readers.products.text import read_text
 from momlint.source.origin import Sourced
-from momlint.source.template_variables import PLACEHOLDER, unknown_names
+from momlint.source.placeholders import PLACEHOLDER, unknown_names
 from momlint.source.values import PackagingFile, folder_of, walk
 
 _PROGRAM: Final = r"(?:\bconnect-mirror-maker(?:\.sh)?|\bconnect\.mirror\.MirrorMaker)(?![\w.])"

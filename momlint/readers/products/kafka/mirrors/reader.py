@@ -41,7 +41,7 @@ from momlint.readers.products.text import read_text
 from momlint.source.decoding import Text
 from momlint.source.files import File
 from momlint.source.patching import Patches
-from momlint.source.template_variables import PLACEHOLDER, unknown_names
+from momlint.source.placeholders import PLACEHOLDER, unknown_names
 from momlint.source.writer import EditSite, Writer
 
 #: The key of a flow setting, such as ``east->west.topics``. The first group is the source alias. The other groups are

@@ -13,7 +13,7 @@ from typing import Final, Literal, NamedTuple
 from momlint.base.phrasing import phrase
 from momlint.model.facts.stores import Location
 from momlint.model.network.rights import Grant, RequiredRight
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 from momlint.source.values import Scalar, Table, Value, text_at, walk
 
 READ: Final = "Read"

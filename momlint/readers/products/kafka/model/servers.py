@@ -16,7 +16,7 @@ from momlint.model.network.locations import TOP, At
 from momlint.readers.formats.containers import ApiRequest
 from momlint.readers.products.kafka.model.acls import Authoriser
 from momlint.source.origin import Sourced
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 if TYPE_CHECKING:
     from momlint.readers.products.certificates import CertificateName

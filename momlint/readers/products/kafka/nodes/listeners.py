@@ -27,7 +27,7 @@ from momlint.readers.products.kafka.model.servers import (
     ServerSetting,
     StartFault,
 )
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 PROTOCOLS: Final = ("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL")
 _HOST_AND_PORT: Final = re.compile(r"\[?([0-9A-Za-z%._:-]*)\]?:([0-9]{1,5})")

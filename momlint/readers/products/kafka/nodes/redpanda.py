@@ -32,8 +32,8 @@ from momlint.readers.products.kafka.model.servers import (
 from momlint.readers.products.text import optional_file
 from momlint.source.decoding import decode
 from momlint.source.origin import Sourced
-from momlint.source.value_parsing import parse
 from momlint.source.values import YAML_BOOLEANS, Invalid, PackagingFile, Table, folder_of, text_at
+from momlint.source.yaml_values import parse
 
 _CONFIG_FILE: Final = "/etc/redpanda/redpanda.yaml"
 #: The name of a listener that has none.

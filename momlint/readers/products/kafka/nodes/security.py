@@ -34,7 +34,7 @@ from momlint.readers.products.kafka.model.servers import (
 from momlint.readers.products.kafka.nodes.images import APACHE, CONFLUENT, KafkaImage
 from momlint.readers.products.kafka.nodes.listeners import ListenerPlan
 from momlint.readers.products.text import optional_file
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 _LOGIN_PROPERTY: Final = r"java\.security\.auth\.login\.config"
 _LOGIN_OPTION: Final = re.compile(_LOGIN_PROPERTY + r"=+(/[^\s\"']+)")

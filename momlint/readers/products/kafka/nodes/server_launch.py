@@ -47,7 +47,7 @@ from momlint.readers.products.text import optional_file
 from momlint.readers.products.workloads import is_companion_image
 from momlint.source.files import File
 from momlint.source.origin import Sourced
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 from momlint.source.values import Scalar, Table, walk
 
 _SERVER: Final = re.compile(r"(?:^|/)kafka-server-start(?:\.sh)?$|^kafka\.Kafka$")
@@ -323,7 +323,7 @@ def _add_cluster_id(broker: BrokerBuilder, server: KafkaServer, image: KafkaImag
 
 def _created_topics(container: Container) -> Iterator[ApiRequest]:
     """Yield the topics of ``KAFKA_CREATE_TOPICS``. Each entry starts with ``NAME:PARTITIONS:FACTOR``."""
-    from momlint.source.slicing import Slicer
+    from momlint.source.values import Slicer
 
     listed = container.environment.get("KAFKA_CREATE_TOPICS")
     if listed is None:

@@ -33,7 +33,7 @@ from momlint.readers.products.kafka.nodes.starting import check_start
 from momlint.readers.products.text import read_text, wide_encoding_problems
 from momlint.source.files import File
 from momlint.source.origin import Sourced
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 _TEMPLATE_TAG: Final = re.compile(r"\{%|\{\{-? *(?:if|range|with)\b|<%[^=]")
 #: Hosts in a listener that identify no server.

@@ -36,7 +36,7 @@ from momlint.readers.products.kafka.model.servers import (
     ServerSetting,
     stated,
 )
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: The start of a key that applies to one listener, or to one of its SASL mechanisms.
 _LISTENER_PREFIX: Final = re.compile(r"listener\.name\.[^.]+\.(?:(?:plain|gssapi|oauthbearer|scram-sha-[0-9]+)\.)?")

@@ -28,7 +28,7 @@ from momlint.readers.products.kafka.packaging.strimzi_clients import (
 )
 from momlint.readers.products.kafka.packaging.strimzi_fields import CATALOGUE, GROUP
 from momlint.source.gaps import as_fault
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 from momlint.source.values import Invalid, Scalar, Table, folder_of, overlaid, table_of
 
 #: The connector setting for each field of a mirror. Later fields win.

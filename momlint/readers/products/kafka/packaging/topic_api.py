@@ -14,7 +14,7 @@ from momlint.model.network.locations import TOP
 from momlint.readers.formats.containers import ApiRequest, Container
 from momlint.readers.formats.setups import Api, Setup
 from momlint.readers.products.kafka.model.declared import KEY_STORES, SECRETS, DeclaredTopic, topic_request
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 from momlint.source.values import Scalar
 
 #: The name of a cluster whose address is unknown.

@@ -14,9 +14,8 @@ from momlint.readers.products.kafka.model.acls import ALL, READ, WILDCARD, WRITE
 from momlint.readers.products.kafka.model.declared import ACL_COMMANDS, KEY_STORES, DeclaredTopic, topic_request
 from momlint.readers.products.kafka.model.servers import RETENTION_MS
 from momlint.readers.products.kafka.packaging.topic_api import setup_for
-from momlint.source.slicing import Slicer
-from momlint.source.template_variables import unknown_names
-from momlint.source.values import Scalar, Table, Value, table_of
+from momlint.source.placeholders import unknown_names
+from momlint.source.values import Scalar, Slicer, Table, Value, table_of
 
 #: The options that take a value.
 _VALUED: Final = (

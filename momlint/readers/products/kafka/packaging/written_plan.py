@@ -27,8 +27,7 @@ from momlint.readers.formats.setups import Setup
 from momlint.readers.products.kafka.model.declared import DeclaredTopic, topic_request
 from momlint.readers.products.kafka.packaging import JOB_TOOL
 from momlint.readers.products.kafka.packaging.topic_tools import acl_requests, client_setup
-from momlint.source.slicing import Slicer
-from momlint.source.values import Scalar
+from momlint.source.values import Scalar, Slicer
 
 _NAME: Final = r"[A-Za-z0-9._-]+"
 _NUMBER: Final = "[1-9][0-9]*"

@@ -12,7 +12,7 @@ from momlint.base.phrasing import phrase
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.nats.meshes import Meshes
 from momlint.readers.products.nats.server import server_of
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 
 def report_mixed_domains(meshes: Meshes) -> None:

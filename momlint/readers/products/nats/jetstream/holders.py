@@ -9,7 +9,7 @@ from momlint.model.network.broker import Broker
 from momlint.readers.products.nats.server import server_of
 from momlint.readers.products.nats.streams import Stream
 from momlint.readers.products.nats.values import block_of, known_text, tokens_of
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: The servers of one cluster.
 Servers: TypeAlias = Sequence[Broker]

@@ -23,7 +23,7 @@ from momlint.readers.products.nats.jetstream.passages import API, Gates, Obstacl
 from momlint.readers.products.nats.meshes import Meshes
 from momlint.readers.products.nats.server import NatsMembership, server_of
 from momlint.readers.products.nats.streams import Stream, StreamSource
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 from momlint.source.values import Scalar
 
 _DOMAIN_API = re.compile(r"\$JS\.([^.]+)\.API")

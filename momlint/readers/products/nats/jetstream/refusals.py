@@ -16,7 +16,7 @@ from momlint.readers.products.nats.jetstream.subject_index import SubjectIndex
 from momlint.readers.products.nats.server import server_of
 from momlint.readers.products.nats.streams import MAX_REPLICAS, Refusal, Stream, StreamSource, Transform
 from momlint.readers.products.nats.subjects import collide, covers, is_valid, mapping_fault
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 from momlint.source.values import Scalar
 
 #: The subjects that need ``no_ack`` since 2.10.17, and the parts of them that do not.

@@ -40,7 +40,7 @@ from momlint.readers.products.nats.streams import Stream, StreamSource, Transfor
 from momlint.readers.products.nats.subjects import collide, covers, renaming
 from momlint.readers.products.settings import NOT_MODELLED
 from momlint.source.gaps import Effect
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 from momlint.source.values import Scalar
 
 _ANY: Final = frozenset({">"})

@@ -14,9 +14,8 @@ from momlint.readers.formats.kubernetes.model.mappings import build
 from momlint.readers.formats.setups import Setup
 from momlint.readers.products.nats.packaging.api import API, address_of, allowed, body_of, setup_for, split_urls
 from momlint.source.json_values import parse_json
-from momlint.source.slicing import Slicer
-from momlint.source.template_variables import unknown_names
-from momlint.source.values import Invalid, Scalar, Table, Value, text_at
+from momlint.source.placeholders import unknown_names
+from momlint.source.values import Invalid, Scalar, Slicer, Table, Value, text_at
 
 _SHORT: Final = {"s": "server", "f": "force", "j": "json", "a": "all", "h": "help"}
 _VARIABLES: Final = {

@@ -11,7 +11,7 @@ from momlint.readers.formats.kubernetes.addresses.outer_names import route_host
 from momlint.readers.formats.kubernetes.model.cluster import KubernetesCluster, Pod
 from momlint.readers.formats.kubernetes.model.mappings import pick
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, number, tables
-from momlint.source.generated import TextBuilder
+from momlint.source.generated_text import TextBuilder
 from momlint.source.values import Invalid, Table, table_of
 
 _CONFIG: Final = "/etc/qpid-dispatch/qdrouterd.conf"

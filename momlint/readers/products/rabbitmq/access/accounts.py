@@ -32,7 +32,7 @@ from momlint.readers.products.rabbitmq.exchanges.undeclared import declared_obje
 from momlint.readers.products.rabbitmq.model import What, has_unread_packaging, rabbit
 from momlint.readers.products.rabbitmq.objects.declarations import Vhost
 from momlint.readers.products.rabbitmq.objects.users import ACCESS, ACTIONS
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 _KINDS: Final[tuple[What, ...]] = ("exchange", "queue")
 _MQTT_EXCHANGE: Final = "amq.topic"

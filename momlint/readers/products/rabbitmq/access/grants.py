@@ -19,7 +19,7 @@ from momlint.readers.products.rabbitmq.model import rabbit
 from momlint.readers.products.rabbitmq.objects.declarations import Vhost
 from momlint.readers.products.rabbitmq.objects.users import ACCESS, ACTIONS
 from momlint.readers.products.rabbitmq.syntax.patterns import safe_pattern
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: Stands for the part of a name that is known only at run time.
 UNKNOWN: Final = "…"

@@ -21,7 +21,7 @@ from momlint.readers.products.rabbitmq.nodes.loading import Loading
 from momlint.readers.products.rabbitmq.nodes.node_config import IMAGE_DEFAULTS, NodeConfig, written_value
 from momlint.readers.products.rabbitmq.objects.passwords import is_provisional
 from momlint.source.origin import Sourced
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 _GUEST: Final = "guest"
 _ERLANG_LOGINS: Final = r"default_user|default_pass|loopback_users|anonymous|auth_mechanisms|ssl_cert_login"

@@ -17,7 +17,7 @@ from momlint.readers.products.rabbitmq.exchanges.routing import binding_words
 from momlint.readers.products.rabbitmq.model import ShovelLink
 from momlint.readers.products.rabbitmq.objects.declarations import DeclaredBinding, RabbitQueue, Vhost
 from momlint.readers.products.rabbitmq.objects.settings import report_idle
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: The prefix of the built-in exchanges. Any client may bind its own queue to one, as those of MQTT and STOMP do.
 _BUILT_IN: Final = "amq."

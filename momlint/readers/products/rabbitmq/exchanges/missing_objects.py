@@ -12,7 +12,7 @@ from momlint.readers.products.rabbitmq.model import What, rabbit
 from momlint.readers.products.rabbitmq.objects.declarations import Vhost
 from momlint.readers.products.rabbitmq.syntax.name_index import PermissionNameIndex
 from momlint.readers.products.rabbitmq.syntax.patterns import safe_pattern
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 
 class MissingObjects:

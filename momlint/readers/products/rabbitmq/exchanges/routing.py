@@ -25,7 +25,7 @@ from momlint.model.network.topics import (
     words_of,
 )
 from momlint.readers.products.rabbitmq.objects.declarations import DeclaredBinding, DeclaredExchange, RabbitQueue, Vhost
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: ``("exchange", name)`` or ``("queue", name)``.
 Node: TypeAlias = tuple[str, str]

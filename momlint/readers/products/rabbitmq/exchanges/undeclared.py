@@ -15,7 +15,7 @@ from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.rabbitmq.model import What, rabbit
 from momlint.readers.products.rabbitmq.objects.declarations import DeclaredBinding, Vhost
 from momlint.readers.products.refused_links import report_missing
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: The largest number of name pairs that the search for misspellings compares.
 _MAX_COMPARISONS: Final = 10_000

@@ -15,7 +15,7 @@ from momlint.readers.products.rabbitmq.access.grants import rights_of
 from momlint.readers.products.rabbitmq.linking.peers import ResolvedFederation, ResolvedShovel, VhostId, Wiring
 from momlint.readers.products.rabbitmq.model import rabbit
 from momlint.readers.products.rabbitmq.objects.declarations import Vhost
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 _ADVICE = "if the hosts are nodes of one cluster, list them as its `hosts` in a topology file"
 

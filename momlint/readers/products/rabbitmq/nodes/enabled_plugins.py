@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 from momlint.readers.products.rabbitmq.nodes.node_config import PLUGINS_FILE, NodeConfig
 from momlint.readers.products.text import read_text
 from momlint.source.origin import Sourced
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: Match the plugins that supply a function, or that depend on one that does. Each name follows ``rabbitmq_``.
 SHOVEL: Final = "shovel(?:_management|_prometheus)?"

@@ -14,7 +14,7 @@ from momlint.readers.products.rabbitmq.syntax.conf_syntax import ConfFile
 from momlint.readers.products.script_launch import ScriptLaunch
 from momlint.source.decoding import Text
 from momlint.source.origin import Sourced
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: A ``host`` is a machine that a playbook or a script configures.
 Distribution: TypeAlias = Literal["official", "bitnami", "operator", "host", "custom"]

@@ -11,7 +11,7 @@ from momlint.readers.products.data_folders import FolderLayout, changing_host_na
 from momlint.readers.products.rabbitmq.nodes.node_config import NodeConfig, written_value
 from momlint.readers.products.text import read_text
 from momlint.source.origin import Sourced
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 DATA_FOLDER: Final = "/var/lib/rabbitmq/mnesia"
 ENVIRONMENT_FILE: Final = "/etc/rabbitmq/rabbitmq-env.conf"

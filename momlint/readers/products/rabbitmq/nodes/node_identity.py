@@ -11,7 +11,7 @@ from momlint.readers.formats.filesystem import below
 from momlint.readers.products.container_files import is_stand_in
 from momlint.readers.products.rabbitmq.nodes.node_config import NodeConfig
 from momlint.source.origin import Sourced
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 _COOKIE_FILE: Final = "/var/lib/rabbitmq/.erlang.cookie"
 

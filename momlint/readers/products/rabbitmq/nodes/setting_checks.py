@@ -25,7 +25,7 @@ from momlint.readers.products.rabbitmq.nodes.enabled_plugins import Plugins
 from momlint.readers.products.rabbitmq.nodes.node_config import NodeConfig
 from momlint.readers.products.rabbitmq.syntax.conf_syntax import ConfFile, ConfSetting
 from momlint.source.origin import Sourced
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: The plugins whose settings the catalogue has.
 _KNOWN_PLUGIN: Final = re.compile(

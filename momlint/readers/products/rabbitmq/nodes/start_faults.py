@@ -14,7 +14,7 @@ from momlint.readers.products.rabbitmq.nodes.node_config import PLUGINS_FILE, No
 from momlint.readers.products.rabbitmq.syntax.erlang_syntax import parse_term
 from momlint.readers.products.text import read_text
 from momlint.source.origin import Sourced
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 from momlint.source.values import Invalid, Scalar
 
 _TLS_OPTIONS: Final = ("cacertfile", "certfile", "depth", "fail_if_no_peer_cert", "keyfile", "verify")

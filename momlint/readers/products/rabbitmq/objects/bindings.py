@@ -9,7 +9,7 @@ from momlint.model.network.locations import Token
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.rabbitmq.objects.declarations import Vhost
 from momlint.readers.products.rabbitmq.syntax.json_objects import JsonObject
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 from momlint.source.values import Table
 
 

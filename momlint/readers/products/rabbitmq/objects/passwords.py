@@ -13,7 +13,7 @@ from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.container_files import is_stand_in
 from momlint.readers.products.rabbitmq.nodes.node_config import is_written
 from momlint.readers.products.rabbitmq.syntax.json_objects import JsonObject
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: A hash is the salt, followed by the digest of the salt and the password.
 _SALT_BYTES: Final = 4

@@ -12,7 +12,7 @@ from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.rabbitmq.objects.declarations import EXPORT
 from momlint.readers.products.rabbitmq.objects.settings import refuse
 from momlint.readers.products.rabbitmq.syntax.json_objects import JsonObject
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 _EXCHANGE_TYPES: Final = ("direct", "fanout", "headers", "topic")
 #: The built-in types, those of commercial editions, the names of modules, and what some exports write for the default.

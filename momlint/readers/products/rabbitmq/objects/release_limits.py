@@ -14,7 +14,7 @@ from momlint.readers.products.rabbitmq.objects.declarations import RabbitDefinit
 from momlint.readers.products.rabbitmq.objects.settings import assumption
 from momlint.readers.products.rabbitmq.objects.store import DefinitionStore
 from momlint.readers.products.rabbitmq.objects.users import ACTIONS
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: The keys of each section that hold a regular expression.
 _PATTERNS: Final = {

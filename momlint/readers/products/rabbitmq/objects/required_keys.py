@@ -6,7 +6,7 @@ from typing import Final
 
 from momlint.base.phrasing import phrase
 from momlint.readers.products.rabbitmq.syntax.json_objects import JsonObject
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: The required keys of each section. The readers of policies and parameters check their values.
 REQUIRED: Final = {

@@ -12,7 +12,7 @@ from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.rabbitmq.objects.declarations import FEDERATION_KEYS, RabbitDefinitions
 from momlint.readers.products.rabbitmq.syntax.json_objects import JsonObject
 from momlint.readers.products.support import support_of
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 _MAX_UNKNOWN_KEYS: Final = 20
 #: JSON has no comments, so people use keys that the broker ignores.

@@ -12,7 +12,7 @@ from momlint.model.network.passwords import Password
 from momlint.model.network.rights import Grant
 from momlint.readers.products.rabbitmq.objects.passwords import has_invalid_hash, password_of
 from momlint.readers.products.rabbitmq.objects.store import DefinitionStore
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 from momlint.source.values import Table, walk
 
 #: Matches a configuration that takes permissions from another back end, or grants them to each new virtual host.

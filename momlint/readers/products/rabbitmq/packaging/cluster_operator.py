@@ -36,7 +36,7 @@ from momlint.readers.products.rabbitmq.packaging.operator_placement import pod_s
 from momlint.readers.products.rabbitmq.packaging.operator_validation import operator_problems
 from momlint.readers.products.rabbitmq.packaging.topology_operator import KINDS, requests_of, user_requests
 from momlint.source.gaps import Gap
-from momlint.source.generated import TextBuilder
+from momlint.source.generated_text import TextBuilder
 from momlint.source.values import Invalid, Scalar, Table, text_at
 
 #: The brokers of a project, by the host and port of their API.

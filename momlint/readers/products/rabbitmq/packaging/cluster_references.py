@@ -15,7 +15,7 @@ from momlint.readers.formats.kubernetes.model.cluster import KubernetesCluster, 
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject
 from momlint.readers.formats.setups import Setup
 from momlint.readers.products.rabbitmq.packaging.api import API
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 from momlint.source.values import Invalid, Scalar, Table, text_at
 
 GROUP: Final = "rabbitmq.com"

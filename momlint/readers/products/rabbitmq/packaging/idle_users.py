@@ -12,7 +12,7 @@ from momlint.readers.formats.kubernetes.discovery.inventory import inventory_of,
 from momlint.readers.formats.kubernetes.model.cluster import KubernetesCluster
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject
 from momlint.readers.products.rabbitmq.packaging.cluster_references import GROUP
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 from momlint.source.values import Table, text_at
 
 #: A command, a provider, an import or a back end that may grant permissions.

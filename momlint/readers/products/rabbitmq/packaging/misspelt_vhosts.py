@@ -12,7 +12,7 @@ from momlint.base.phrasing import phrase
 from momlint.base.spelling import is_slip
 from momlint.findings import Problem, Related
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 from momlint.source.values import Scalar
 
 

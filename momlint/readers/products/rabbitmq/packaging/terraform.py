@@ -20,7 +20,7 @@ from momlint.readers.formats.terraform.resources import ResourceInstance, uncert
 from momlint.readers.formats.terraform.values import EvaluationFailure, NotKnown, Unknown, text
 from momlint.readers.products.rabbitmq.packaging.api import API, unknown_permission
 from momlint.readers.products.rabbitmq.packaging.terraform_resources import RESOURCES, requests_of, user_request
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: Resources that only restrict what the other resources set up.
 _OPTIONAL = ("rabbitmq_vhost", "rabbitmq_permissions", "rabbitmq_topic_permissions")

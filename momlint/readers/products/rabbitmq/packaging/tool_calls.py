@@ -13,8 +13,7 @@ from momlint.readers.formats.kubernetes.model.mappings import build
 from momlint.readers.formats.setups import Setup
 from momlint.readers.products.rabbitmq.packaging.api import API
 from momlint.source.json_values import parse_json
-from momlint.source.slicing import Slicer
-from momlint.source.values import Invalid, Scalar, Table, Value
+from momlint.source.values import Invalid, Scalar, Slicer, Table, Value
 
 #: Returns the content of a file, or None if it is unknown. The path ``-`` is the standard input.
 Read: TypeAlias = Callable[[Scalar], Scalar | None]

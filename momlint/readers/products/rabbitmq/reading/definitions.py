@@ -50,7 +50,7 @@ from momlint.readers.products.rabbitmq.syntax.patterns import compile_pattern
 from momlint.readers.products.text import wide_encoding_problems
 from momlint.source.gaps import Effect
 from momlint.source.json_values import JsonTable
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 from momlint.source.values import Scalar
 
 _QUEUES: Final = frozenset(("classic_queues", "quorum_queues", "streams"))

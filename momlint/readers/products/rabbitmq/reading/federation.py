@@ -20,7 +20,7 @@ from momlint.readers.products.rabbitmq.reading.guarantees import link_guarantees
 from momlint.readers.products.rabbitmq.reading.uris import check_vhost_path, register_uris, user_of
 from momlint.readers.products.rabbitmq.syntax.json_objects import JsonObject
 from momlint.readers.products.rabbitmq.syntax.patterns import compile_pattern, example_names
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 
 def federate(broker: BrokerBuilder, vhost: Vhost) -> None:

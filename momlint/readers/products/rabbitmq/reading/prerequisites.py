@@ -39,7 +39,7 @@ from momlint.readers.products.rabbitmq.nodes.setting_checks import file_settings
 from momlint.readers.products.rabbitmq.objects.declarations import RabbitDefinitions
 from momlint.readers.products.rabbitmq.reading.connections import UPSTREAM_PLUGIN
 from momlint.readers.products.rabbitmq.reading.uris import query_of
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 #: One assumption is enough for the verdict, so only the first few values in definitions are listed.
 _MAX_UNCHECKED_VALUES: Final = 5

@@ -14,7 +14,7 @@ from momlint.model.network.locations import Token
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.rabbitmq.model import rabbit
 from momlint.readers.products.refused_links import report_refused
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 _PORTS: Final = {"amqp": 5672, "amqps": 5671}
 #: AMQP 1.0 names the virtual host in the query.

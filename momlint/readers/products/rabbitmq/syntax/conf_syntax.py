@@ -10,7 +10,7 @@ from momlint.findings import Problem
 from momlint.readers.products.text import read_text, wide_encoding_problems
 from momlint.source.files import File
 from momlint.source.origin import Sourced
-from momlint.source.template_variables import expand
+from momlint.source.placeholders import expand
 
 #: An unquoted value ends at any ``#``, except that ``#{`` may start a placeholder.
 _LINE: Final = re.compile(

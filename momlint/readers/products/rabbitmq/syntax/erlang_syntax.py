@@ -7,8 +7,7 @@ from collections.abc import Iterator
 from typing import Final, NoReturn
 
 from momlint.base.phrasing import phrase
-from momlint.source.slicing import Slicer
-from momlint.source.values import Invalid, Scalar, Table, Value
+from momlint.source.values import Invalid, Scalar, Slicer, Table, Value
 
 MAX_TOKENS: Final = 200_000
 MAX_DEPTH: Final = 64

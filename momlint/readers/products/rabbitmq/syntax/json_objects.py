@@ -9,7 +9,7 @@ from momlint.model.network.locations import At, Token
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.source.gaps import Effect
 from momlint.source.json_values import JsonTable
-from momlint.source.template_variables import expand, unknown_names
+from momlint.source.placeholders import expand, unknown_names
 from momlint.source.values import Scalar, Table, Value
 
 

@@ -17,7 +17,7 @@ from momlint.source import read_source
 from momlint.source.decoding import Text
 from momlint.source.files import File
 from momlint.source.json_values import parse_json
-from momlint.source.template_variables import PLACEHOLDER
+from momlint.source.placeholders import PLACEHOLDER
 from momlint.source.values import Invalid, PackagingFile, Scalar, Table, folder_of
 
 #: An export has about ten values for each queue or binding.

@@ -16,7 +16,7 @@ from momlint.base.phrasing import phrase
 from momlint.base.spelling import WORD, is_slip
 from momlint.model.network.locations import Token
 from momlint.readers.products.builder import BrokerBuilder
-from momlint.source.template_variables import unknown_names
+from momlint.source.placeholders import unknown_names
 
 # Nested repetitions, repeated alternatives and back references can take exponential time.
 _SLOW: Final = re.compile(r"[*+}?|][^()]*\)\s*[*+{]|\)\)+[*+{]|\\[1-9]|\(\?(?![:i=!])")

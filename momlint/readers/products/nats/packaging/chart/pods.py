@@ -19,7 +19,7 @@ from momlint.readers.products.nats.declared import WholeConfiguration
 from momlint.readers.products.nats.packaging.chart import layouts
 from momlint.readers.products.nats.packaging.chart.extra_resources import outer_names, read_extra_resources
 from momlint.readers.products.nats.packaging.chart.placement import pod_sets
-from momlint.source.generated import TextBuilder
+from momlint.source.generated_text import TextBuilder
 from momlint.source.values import Invalid, Scalar, Table, Value, walk
 
 CONFIG = "/etc/nats-config/nats.conf"

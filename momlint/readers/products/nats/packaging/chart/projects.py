@@ -32,8 +32,8 @@ from momlint.readers.products.nats.packaging.chart.release_names import (
     split_environment,
 )
 from momlint.readers.products.nats.packaging.chart.set_options import apply_options
-from momlint.source.value_parsing import parse
 from momlint.source.values import Invalid, Scalar, Table, folder_of, join, walk
+from momlint.source.yaml_values import parse
 
 
 def read(files: Sequence[str], access: Access, variables: Mapping[str, str], products: Products) -> list[Project]:

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from momlint.findings import Part, Place, Position, Span
 from momlint.findings.locations import FILE_START
-from momlint.source.nodes import Located, Node
+from momlint.source.yaml_nodes import Located, Node
 
 
 def row_place(document: int, position: int) -> Place:

@@ -9,10 +9,9 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Position, Problem, Related, Span
-from momlint.source.decoding import Text
-from momlint.source.excerpts import excerpt
-from momlint.source.nodes import Positioned
+from momlint.source.decoding import Text, excerpt
 from momlint.source.special_spaces import SPECIAL_SPACES, special_space_advice
+from momlint.source.yaml_nodes import Positioned
 
 if TYPE_CHECKING:
     import yaml

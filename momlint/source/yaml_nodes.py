@@ -1,19 +1,147 @@
-"""Defines the YAML node tree, with source positions.
+"""Maps a substring of a YAML scalar to its source span, allowing for quotes, escapes, folding and indentation.
+
+Defines a parsed YAML document, and the limits for parsing one file.
+
+Defines the YAML node tree, with source positions.
 
 Nodes store 0-based lines and columns, counted in characters. Spans, scalar values and mapping entries are computed on
 demand, which keeps large files cheap to read.
 
 An alias (``*name``) resolves to the anchored node itself, with the span of its definition. `MappingEntry.alias`,
 `SequenceNode.alias` and `Located.via` give the position of the alias.
+
+Resolves scalar values with the YAML 1.2 core schema (YAML 1.2.2, section 10.3.2).
+
+There is one exception: a decimal with a leading zero, such as ``010`` or ``007.5``, is a string, because it is usually
+a name. YAML 1.1 forms such as ``yes``, ``on``, ``12:30:45`` and ``1_000`` are strings too.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+import math
+import re
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
+from functools import lru_cache
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, TypeAlias, cast
 
-from momlint.findings import Part, Position, Span
-from momlint.source.scalars import ScalarValue, resolve
+from momlint.findings import Part, Position, Problem, Related, Span
+from momlint.source.decoding import Text
+
+_HEXADECIMAL_ESCAPE = re.compile(r"\\(?:x([0-9A-Fa-f]{2})|u([0-9A-Fa-f]{4})|U([0-9A-Fa-f]{8}))")
+#: Escapes that produce their own character, and escapes that produce whitespace.
+_THEMSELVES = '"\\/'
+_SPACES = "nrtvfNLP_ \t"
+
+#: The budget for merged entries: one per character of the file, with a minimum for small files. A merge key takes about
+#: ten characters and typically adds only a few defaults.
+_MERGED_A_CHARACTER = 1
+_FEW_MERGED = 20_000
+
+#: The possible values of a scalar.
+ScalarValue: TypeAlias = str | int | float | bool | None
+
+#: Numbers with more characters stay strings, because they could overflow a float or Python's conversion limit.
+LONGEST_NUMBER = 300
+
+#: The tags of the core schema that a scalar may carry, as the short names used for `ScalarNode.style`.
+CORE_SCALAR_TAGS = frozenset({"!!str", "!!int", "!!float", "!!bool", "!!null"})
+
+_WORDS: dict[str, ScalarValue] = {
+    **dict.fromkeys(("", "~", "null", "Null", "NULL")),
+    **dict.fromkeys(("true", "True", "TRUE"), True),
+    **dict.fromkeys(("false", "False", "FALSE"), False),
+    **dict.fromkeys((".inf", ".Inf", ".INF", "+.inf", "+.Inf", "+.INF"), math.inf),
+    **dict.fromkeys(("-.inf", "-.Inf", "-.INF"), -math.inf),
+    **dict.fromkeys((".nan", ".NaN", ".NAN"), math.nan),
+}
+
+_INTEGER = re.compile(r"[-+]?(?:0|[1-9][0-9]*)")
+_HEXADECIMAL = re.compile(r"0x[0-9a-fA-F]+")
+_OCTAL = re.compile(r"0o[0-7]+")
+#: A decimal number such as `1.5`, `.5`, `1.` or `-2e3`, but not `007.5`.
+_FLOAT = re.compile(r"[-+]?(?:\.[0-9]+|(?:0|[1-9][0-9]*)(?:\.[0-9]*)?)(?:[eE][-+]?[0-9]+)?")
+_NUMBER_STARTS = frozenset("+-.0123456789")
+
+
+class _Letter(NamedTuple):
+    """A non-whitespace character of a scalar and its 0-based source position."""
+
+    character: str
+    line: int
+    start: int
+    end: int
+
+
+def inside(node: ScalarNode, lines: Sequence[str], start: int, end: int) -> Span | None:
+    """Return the source span of ``node.text[start:end]``, or None if it cannot be determined.
+
+    Apart from escapes, parsing a scalar changes only whitespace, so this counts the other characters. A blank substring
+    gets an empty span after the preceding character.
+    """
+    own_lines = tuple(lines[node.start_line : node.end_line + 1])
+    letters = _located(node.text, own_lines, node.start_line, node.start_column, node.end_column)
+    if not letters:
+        return None
+    first = sum(map(len, node.text[:start].split()))
+    count = sum(map(len, node.text[start:end].split()))
+    if count:
+        opening, closing = letters[first], letters[first + count - 1]
+        return Span(Position(opening.line + 1, opening.start + 1), Position(closing.line + 1, closing.end + 1))
+    before = letters[first - 1] if first else letters[0]
+    place = Position(before.line + 1, (before.end if first else before.start) + 1)
+    return Span(place, place)
+
+
+@lru_cache(maxsize=1)  # Callers locate each word of one scalar in turn.
+def _located(text: str, lines: tuple[str, ...], start_line: int, start_column: int, end_column: int) -> list[_Letter]:
+    """Return the letters in the lines of a scalar, or none unless they spell its text."""
+    letters = list(_letters(lines, start_line, start_column, end_column))
+    return letters if "".join(letter.character for letter in letters) == "".join(text.split()) else []
+
+
+def _letters(lines: Sequence[str], start_line: int, start_column: int, end_column: int) -> Iterator[_Letter]:
+    opener = lines[0][start_column : start_column + 1]
+    quote = opener if opener in ("'", '"') else ""
+    # A block's first line is its header: `|` or `>`, and perhaps a comment. No plain scalar begins with these.
+    for number in range(1 if opener in ("|", ">") else 0, len(lines)):
+        line = lines[number]
+        at = 0 if number else start_column + len(quote)
+        stop = end_column - len(quote) if number == len(lines) - 1 else len(line)
+        while at < stop:
+            character, width = _character(line, at, quote)
+            if not character.isspace():
+                yield _Letter(character, start_line + number, at, at + width)
+            at += width
+
+
+def _character(line: str, at: int, quote: str) -> tuple[str, int]:
+    """Decode the character at column `at`, and return it with its width in the source."""
+    character, following = line[at], line[at + 1 : at + 2]
+    if quote == "'" and character == following == "'":
+        return "'", 2
+    if quote == '"' and character == "\\":
+        if following in _THEMSELVES and following:
+            return following, 2
+        if following in _SPACES:
+            return " ", 2
+        if escape := _HEXADECIMAL_ESCAPE.match(line, at):
+            code = int(escape[escape.lastindex or 0], 16)
+            return (chr(code) if code <= 0x10FFFF else "\\"), len(escape[0])
+    return character, 1
+
+
+class ReadingLimits(NamedTuple):
+    """Resource limits for parsing one file.
+
+    `depth` limits nesting, with aliases expanded. `alias_nodes` limits the total number of nodes that aliases expand
+    to. `merged_entries` limits the total number of entries that merge keys add. Small files get a lower merge limit
+    (see `most_merged`), so the cost stays proportional to the file size.
+    """
+
+    depth: int = 100
+    alias_nodes: int = 5_000_000
+    merged_entries: int = 1_000_000
 
 
 class Positioned:
@@ -65,7 +193,7 @@ class ScalarNode(Positioned):
 
     @property
     def value(self) -> ScalarValue:
-        """Return the value under the YAML 1.2 core schema (see `momlint.source.scalars`)."""
+        """Return the value under the YAML 1.2 core schema (see `momlint.source.yaml_nodes`)."""
         return resolve(self.text, self.style)
 
     def __repr__(self) -> str:
@@ -231,6 +359,46 @@ class MappingNode(Positioned):
         return f"MappingNode({len(self.children) // 2} keys at {self.start_line + 1}:{self.start_column + 1})"
 
 
+Node: TypeAlias = ScalarNode | SequenceNode | MappingNode
+
+
+@dataclass(slots=True, eq=False)
+class DocumentRegion:
+    """One YAML document of a file, parsed as far as possible.
+
+    It runs from `first_line` (0-based) to the next region.
+
+    - `sure_until`: the (line, column) up to which the tree is reliable.
+    - `readable`: False if an error makes the document's meaning uncertain.
+    - `explicit_end`: the document ends with ``...``.
+    """
+
+    first_line: int
+    root: Node | None = None
+    readable: bool = True
+    explicit_end: bool = False
+    sure_until: tuple[int, int] = (0, 0)
+    problems: list[Problem] = field(default_factory=list)
+
+    def report(self, span: Span, message: str, advice: str, *related: Related) -> None:
+        """Record a syntax error that does not end the document."""
+        self.problems.append(Problem("MOM101", span, message, advice, related))
+
+
+class Abandoned(Exception):
+    """A document exceeded a reading limit at the 0-based `line`."""
+
+    def __init__(self, span: Span, message: str, advice: str) -> None:
+        super().__init__(message)
+        self.problem = Problem("MOM101", span, message, advice)
+        self.line = span.start.line - 1
+
+
+def most_merged(text: Text, limits: ReadingLimits) -> int:
+    """Return the maximum number of entries that merge keys may add in this text."""
+    return min(limits.merged_entries, max(_FEW_MERGED, _MERGED_A_CHARACTER * len(text.text)))
+
+
 class GeneratedMapping(MappingNode):
     """The root of a generated document. Only a finding or an edit needs its nodes, so `build` makes them on demand.
 
@@ -252,9 +420,6 @@ class GeneratedMapping(MappingNode):
                 raise AttributeError(name)
             self.children = self._build().children
             return self.children
-
-
-Node: TypeAlias = ScalarNode | SequenceNode | MappingNode
 
 
 class Located(NamedTuple):
@@ -365,3 +530,47 @@ def _nearest(
     else:
         span = alias or node.span
     return Located(span, tuple(via), found=False)
+
+
+def resolve_plain(text: str) -> ScalarValue:
+    """Return the value of a plain (unquoted, untagged) scalar."""
+    if text in _WORDS:
+        return _WORDS[text]
+    if text[0] not in _NUMBER_STARTS or len(text) > LONGEST_NUMBER:
+        return text
+    if _INTEGER.fullmatch(text):
+        return int(text)
+    if _FLOAT.fullmatch(text):
+        return float(text)
+    if _HEXADECIMAL.fullmatch(text):
+        return int(text, 16)
+    if _OCTAL.fullmatch(text):
+        return int(text[2:], 8)
+    return text
+
+
+def resolve(text: str, style: str) -> ScalarValue:
+    """Return the value of a scalar with a `ScalarNode.style`. Text that is invalid for its tag stays a string."""
+    if style == "":
+        return resolve_plain(text)
+    if style not in CORE_SCALAR_TAGS or style == "!!str":
+        return text
+    value = resolve_plain(text)
+    if style == "!!float" and isinstance(value, int) and not isinstance(value, bool):
+        return float(value)
+    return value if fits(value, style) else text
+
+
+def fits(value: ScalarValue, tag: str) -> bool:
+    """Return whether a result of `resolve_plain` is valid for the core schema tag `tag`."""
+    match tag:
+        case "!!null":
+            return value is None
+        case "!!bool":
+            return isinstance(value, bool)
+        case "!!int":
+            return isinstance(value, int) and not isinstance(value, bool)
+        case "!!float":
+            return isinstance(value, (int, float)) and not isinstance(value, bool)
+        case _:
+            return True

@@ -10,6 +10,10 @@ It works around these libyaml behaviours:
 - A missing value may be positioned at the next token.
 - A new document needs a ``---`` line, although YAML also allows one after a ``...`` line.
 - A parser cannot be used again after it raises an error.
+
+Expands merge keys, reports duplicate keys, and measures what aliases expand to.
+
+Loads libyaml on first use, and feeds it a range of text.
 """
 
 from __future__ import annotations
@@ -18,18 +22,30 @@ import re
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
+from momlint.base.errors import MomlintError
 from momlint.base.phrasing import phrase
 from momlint.findings import Position, Problem, Related, Span
-from momlint.source.decoding import LINE_BREAK, Text
-from momlint.source.excerpts import excerpt
-from momlint.source.expanding import ExpandedSizes, MappingResolver
-from momlint.source.libyaml import LibyamlStream, load_libyaml
-from momlint.source.nodes import AliasUse, MappingNode, Node, Positioned, ScalarNode, SequenceNode
-from momlint.source.regions import Abandoned, DocumentRegion, ReadingLimits, most_merged
-from momlint.source.scalars import CORE_SCALAR_TAGS, fits, resolve_plain
+from momlint.source.decoding import LINE_BREAK, Text, excerpt
+from momlint.source.yaml_nodes import (
+    CORE_SCALAR_TAGS,
+    Abandoned,
+    AliasUse,
+    DocumentRegion,
+    MappingEntry,
+    MappingNode,
+    Node,
+    Positioned,
+    ReadingLimits,
+    ScalarNode,
+    SequenceNode,
+    fits,
+    most_merged,
+    resolve_plain,
+)
 
 if TYPE_CHECKING:
     import yaml
+
 
 _CORE_PREFIX = "tag:yaml.org,2002:"
 _BLOCK_STYLES = frozenset("|>")
@@ -46,6 +62,11 @@ _DOCUMENT_START = re.compile(r"(?<![^\r\n])---(?![^ \t\r\n])")
 # The values of `end_line` while a collection is open.
 _OPEN_BLOCK = -1
 _OPEN_FLOW = -2
+
+#: The range of chunk sizes for libyaml, in characters. Chunks start small, because every invalid document needs a new
+#: parser.
+_SMALLEST_PIECE = 1 << 11
+_LARGEST_PIECE = 1 << 16
 
 
 def compose(text: Text, file: str, limits: ReadingLimits) -> list[DocumentRegion]:
@@ -111,7 +132,7 @@ class _Composer:
             return self._next_start(max(stop.line, last_line + 1))
         except self._yaml.YAMLError as error:
             # Imported late, because only invalid files need it.
-            from momlint.source.syntax import explain, line_of
+            from momlint.source.yaml_errors import explain, line_of
 
             line = self._base_line + line_of(error)
             if not in_document:
@@ -124,7 +145,7 @@ class _Composer:
 
     def _between_documents(self, error: yaml.YAMLError, line: int, last_line: int) -> int | None:
         """Handle an error that occurs between two documents."""
-        from momlint.source.syntax import directive_before
+        from momlint.source.yaml_errors import directive_before
 
         previous = self.regions[-1] if self.regions and self.regions[-1].first_line >= self._base_line else None
         if previous is not None and "<document start>" in str(getattr(error, "problem", "")):
@@ -420,3 +441,166 @@ class _Composer:
     def _too_deep(self, span: Span) -> Abandoned:
         message = phrase("yaml-depth-limit", depth=self.limits.depth)
         return Abandoned(span, message, "look for an unclosed bracket; a topology needs fewer than ten levels")
+
+
+class ExpandedSizes:
+    """Measures the nodes of one document, and each collection only once."""
+
+    def __init__(self) -> None:
+        self._done: dict[int, tuple[int, int]] = {}
+
+    def of(self, node: Node) -> tuple[int, int]:
+        """Return the node count and nesting depth of a node with aliases expanded."""
+        if isinstance(node, ScalarNode):
+            return 1, 0
+        done, todo = self._done, [node]
+        while todo:
+            current = todo[-1]
+            if id(current) in done:
+                todo.pop()
+                continue
+            size, depth = 1, 1
+            waiting = []
+            for child in current.children:
+                target = child.target if isinstance(child, AliasUse) else child
+                if isinstance(target, ScalarNode):
+                    size += 1
+                elif id(target) in done:
+                    inner_size, inner_depth = done[id(target)]
+                    size += inner_size
+                    depth = max(depth, inner_depth + 1)
+                else:
+                    waiting.append(target)
+            if waiting:
+                todo.extend(waiting)
+            else:
+                done[id(current)] = size, depth
+        return done[id(node)]
+
+
+class MappingResolver:
+    """Computes the entries of one file's mappings. Merge keys may add `most_merged` entries in total."""
+
+    def __init__(self, file: str, most_merged: int, region: DocumentRegion) -> None:
+        self.file = file
+        self.region = region
+        #: The `id` of each node that stands for an unresolved alias.
+        self.placeholders: set[int] = set()
+        self._merged_entries = 0
+        self._most_merged = most_merged
+
+    def open_document(self, region: DocumentRegion) -> None:
+        """Report the problems of further mappings in `region`."""
+        self.region = region
+        self.placeholders = set()
+
+    def settle(self, mapping: Any) -> None:
+        """Compute the entries of a mapping that has aliases, merge keys, duplicate keys or non-scalar keys."""
+        written_entries: dict[str, MappingEntry] = {}
+        merge_keys: list[MappingEntry] = []
+        order: list[MappingEntry] = []
+        for key, written in zip(mapping.children[::2], mapping.children[1::2], strict=True):
+            if not isinstance(key, ScalarNode):
+                kind = key.target if isinstance(key, AliasUse) else key
+                noun = "mapping" if isinstance(kind, MappingNode) else "list"
+                self.region.report(key.span, phrase("complex-key", what=noun), "write the key as text")
+                continue
+            alias, value = (written, written.target) if isinstance(written, AliasUse) else (None, written)
+            entry = MappingEntry(key, value, alias)
+            is_merge = key.text == "<<" and key.plain
+            first = next(iter(merge_keys), None) if is_merge else written_entries.get(key.text)
+            if first is not None:
+                self._duplicate(first, entry)
+                continue
+            if is_merge:
+                merge_keys.append(entry)
+            else:
+                written_entries[key.text] = entry
+            order.append(entry)
+        if not merge_keys:
+            mapping.settle(order)
+            return
+        merged: dict[str, MappingEntry] = {}
+        for place, source in self._merge_sources(merge_keys[0]):
+            self._merged_entries += len(source.entries)
+            if self._merged_entries > self._most_merged:
+                message = phrase("merge-limit", limit=self._most_merged)
+                raise Abandoned(place.span, message, "nested merges multiply: merge one small mapping of defaults")
+            for entry in source.entries:
+                if entry.key.text not in written_entries and entry.key.text not in merged:
+                    merged[entry.key.text] = entry.merged(place)
+        at = order.index(merge_keys[0])
+        mapping.settle([*order[:at], *merged.values(), *order[at + 1 :]])
+
+    def _merge_sources(self, entry: MappingEntry) -> list[tuple[Positioned, MappingNode]]:
+        """Return the mappings that a ``<<`` entry merges, each after the alias or key that locates the merge.
+
+        Report a value that is not a mapping, unless it stands for an unresolved alias.
+        """
+        value = entry.value
+        if isinstance(value, MappingNode):
+            return [(entry._alias or entry.key, value)]
+        if id(value) in self.placeholders:
+            return []
+        if isinstance(value, SequenceNode):
+            sources: list[tuple[Positioned, MappingNode]] = []
+            for child in value.children:
+                target = child.target if isinstance(child, AliasUse) else child
+                if isinstance(target, MappingNode):
+                    through = child if isinstance(child, AliasUse) else entry._alias or entry.key
+                    sources.append((through, target))
+                elif id(child) not in self.placeholders:
+                    self._bad_merge(child)
+            return sources
+        self._bad_merge(entry._alias or value)
+        return []
+
+    def _bad_merge(self, written: Positioned) -> None:
+        self.region.report(written.span, phrase("invalid-merge"), "give it an alias of a mapping, as in `<<: *base`")
+
+    def _duplicate(self, first: MappingEntry, second: MappingEntry) -> None:
+        line = first.key.start_line + 1
+        is_merge = second.key.text == "<<" and second.key.plain
+        noun = "merge key" if is_merge else "key"
+        self.region.problems.append(
+            Problem(
+                "MOM103",
+                second.key.span,
+                phrase("duplicate-key", what=noun, key=excerpt(second.key.text), line=line),
+                "merge both in one key: `<<: [*a, *b]`" if is_merge else "remove or rename one of the two",
+                (Related(self.file, first.key.span, "first given here"),),
+            )
+        )
+
+
+class LibyamlStream:
+    """A stream that feeds the text from `index` on to libyaml."""
+
+    def __init__(self, text: str, index: int) -> None:
+        self._text = text
+        self._index = index
+        self._size = _SMALLEST_PIECE
+        self._first = True
+
+    def read(self, _size: int) -> str:
+        """Return the next chunk. Its size doubles with each call."""
+        piece = self._text[self._index : self._index + self._size]
+        self._index += len(piece)
+        self._size = min(self._size * 2, _LARGEST_PIECE)
+        if self._first and piece.startswith("\ufeff"):
+            # At the start of a stream libyaml drops a byte order mark without counting it; elsewhere it counts.
+            piece = "\ufeff" + piece
+        self._first = False
+        return piece
+
+
+def load_libyaml() -> Any:
+    """Import and return PyYAML. Raises `MomlintError` if it was built without libyaml."""
+    import yaml
+
+    if not yaml.__with_libyaml__:
+        raise MomlintError(
+            "momlint needs PyYAML with libyaml, and this PyYAML was built without it; "
+            "install PyYAML from one of its wheels"
+        )
+    return yaml
