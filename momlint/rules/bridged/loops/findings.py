@@ -1,11 +1,11 @@
 """Reports the loops and duplicates of a bridged topology, with one finding per root cause.
 
     brokers: [a, b]
-    links: [{from: a, to: b, id: there}, {from: b, to: a, id: back}]
+    links: [{from: a, to: b}, {from: b, to: a}]
 
     >>> drafts, faults = loops(outcomes, adviser, Faults())
     >>> [draft.code for draft in drafts], sorted(faults.looping)  # The messages of both brokers loop.
-    (['MOM801'], ['back', 'there'])
+    (['MOM801'], ['link 0', 'link 1'])
 
 Cycles or duplicates that share a connection count as one cause. The finding shows the shortest of them, and an
 `Adviser` adds the help line and the fix. A loop that the user has accepted stands for no other (see `AcceptedLoops`).
