@@ -154,7 +154,8 @@ class Deployment(NamedTuple):
     workload_names: frozenset[str] = frozenset()
     #: Whether it lies in test data. Its faults are then notes, and it does not decide the verdict.
     is_test_data: bool = False
-    #: Whether its files lie beside a project that does not run them. See `momlint.readers.inputs.groups.unused_configs`.
+    #: Whether its files lie beside a project that does not run them.
+    #: See `momlint.readers.inputs.groups.unused_configs`.
     is_leftover: bool = False
 
     @property

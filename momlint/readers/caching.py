@@ -13,7 +13,6 @@ STEP_MODULES: Final = (
     "momlint.readers.formats.exchange",
     "momlint.readers.formats.model",
     "momlint.readers.inputs.reading.outlines",
-    "momlint.readers.inputs.reading.outlines",
     "momlint.readers.products.aws.arns",
     "momlint.readers.products.aws.identity",
     "momlint.readers.products.aws.joining.summaries",
@@ -27,7 +26,6 @@ EVALUATION_MODULES: Final = (
     "momlint.readers.formats.model",
     "momlint.readers.formats.scripts.shell.strings",
     "momlint.readers.formats.setups",
-    "momlint.readers.formats.filesystem",
 )
 _FORMATS, _PRODUCTS = "momlint.readers.formats.", "momlint.readers.products."
 

@@ -318,9 +318,9 @@ def _compare(
         reports=reports,
         facts=facts if colour is None and message is None else None,
     )
-    for file, number, is_old in dict.fromkeys(facts.uncompared):
+    for file, number, is_in_old in dict.fromkeys(facts.uncompared):
         if not any(entry.startswith(f"{file}:{number}: ") for entry in incomplete):
-            remark = " (old version)" if is_old else ""
+            remark = " (old version)" if is_in_old else ""
             incomplete.append(f"{file}:{number}: only one version shows what this input declares{remark}")
     effects = [*new.effects]
     if name is not None:
