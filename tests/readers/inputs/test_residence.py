@@ -10,7 +10,7 @@ import pytest
 
 from momlint.base import spreading
 from momlint.checking import pipeline
-from momlint.readers.formats.terraform import tree
+from momlint.readers.formats.terraform import parsing
 from momlint.readers.inputs.reading import steps
 from momlint.readers.products.aws.packaging.members import StackMember
 from tests.readers.products.aws.joined_stacks import BY_NAME, IMPORT, MANAGED, PROVIDERS, consumer
@@ -75,7 +75,7 @@ def without_collector():
 def test_only_the_first_projects_stay_in_memory(monkeypatch, name, text, weight, expected):
     write_teams(name, text, teams=6)
     monkeypatch.setattr(steps, "MAX_FIRST_WEIGHT", weight)
-    members, trees, seen = track(monkeypatch, StackMember), track(monkeypatch, tree.HclTree), []
+    members, trees, seen = track(monkeypatch, StackMember), track(monkeypatch, parsing.HclTree), []
     lint_unit = pipeline.lint_unit
     monkeypatch.setattr(
         pipeline, "lint_unit", lambda *given: seen.append((len(members), len(trees))) or lint_unit(*given)
@@ -126,9 +126,9 @@ def test_workers_read_by_default_and_fill_the_cache(monkeypatch, tmp_path_factor
     monkeypatch.setattr("momlint.base.recording.TICK_NANOSECONDS", -1)
     write_teams("main.tf", ROOT, teams=6)
     use_workers(monkeypatch)
-    parsed, parse = [], tree.HclTree.__init__
+    parsed, parse = [], parsing.HclTree.__init__
     monkeypatch.setattr(
-        tree.HclTree, "__init__", lambda self, source: parsed.append(source.file) or parse(self, source)
+        parsing.HclTree, "__init__", lambda self, source: parsed.append(source.file) or parse(self, source)
     )
     run("check", ".", *options)
     assert len(parsed) == read_here

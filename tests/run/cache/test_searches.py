@@ -59,7 +59,7 @@ def test_an_added_file_that_a_search_finds_changes_the_report(check):
 
 
 def test_an_added_file_counts_once_a_search_has_reached_its_limit(check, monkeypatch):
-    monkeypatch.setattr("momlint.readers.formats.compose.build_index.MAX_NAMES", 2)
+    monkeypatch.setattr("momlint.readers.formats.compose.builds.MAX_NAMES", 2)
     write(APPLICATION)
     check()
     write({"logo.png": ""})

@@ -32,7 +32,7 @@ from momlint.deployments.changes.effects.written import rendered_files, settled,
 from momlint.findings import Finding, Problem
 from momlint.model.units import Deployment, Unit
 from momlint.readers.formats.helm import is_chart
-from momlint.readers.formats.terraform.affected import ModuleGraph
+from momlint.readers.formats.terraform.roots import ModuleGraph
 from momlint.readers.inputs.kinds import TOPOLOGY
 from momlint.readers.inputs.packagings import known_products
 from momlint.readers.inputs.reading.brokers import access_to

@@ -21,7 +21,7 @@ from momlint.checking.results import FileResult
 from momlint.deployments.changes.regressions.revisions import Revisions, TouchedDeployments
 from momlint.findings import Problem, Span
 from momlint.readers.checks.certainty import graded
-from momlint.readers.formats.compose.samples import sample_for
+from momlint.readers.formats.compose.variables import sample_for
 from momlint.readers.formats.kubernetes import KUSTOMIZATIONS
 from momlint.readers.formats.model import Project, real_place
 from momlint.source.decoding import Text

@@ -2,6 +2,10 @@
 
 Only the files that may belong to a broker are rendered and kept. A task with a `doubt` may or may not run, because its
 condition depends on an unknown value. Such a task is reported if its change involves a broker link.
+
+Replaces, removes or inserts a line as Ansible's ``lineinfile`` does.
+
+A file is a list of pieces, each of which remembers the template that produced it. An edit keeps those locations.
 """
 
 from __future__ import annotations
@@ -10,17 +14,26 @@ import json
 import os
 import posixpath
 import re
+from collections.abc import Iterator
 
+from momlint.base.clock import limited
 from momlint.base.phrasing import phrase
-from momlint.readers.formats.ansible import line_edits
-from momlint.readers.formats.ansible.broker_files import CONFIG, OTHER_PROGRAM, is_read, looks_like_config, product_of
-from momlint.readers.formats.ansible.model import Installed, LineEdit, ManagedHost, Task, undecided
-from momlint.readers.formats.ansible.other_modules import host_path, not_evaluated, write_unknown
+from momlint.readers.formats.ansible.broker_files import (
+    CONFIG,
+    OTHER_PROGRAM,
+    host_path,
+    is_read,
+    looks_like_config,
+    not_evaluated,
+    product_of,
+    write_unknown,
+)
 from momlint.readers.formats.ansible.repository import VAULT
+from momlint.readers.formats.ansible.tasks import Installed, LineEdit, ManagedHost, Task, undecided
 from momlint.readers.formats.filesystem import below
 from momlint.source.jinja.filters import to_bool
 from momlint.source.jinja.parsing import OPTION_NAME, whole_file
-from momlint.source.jinja.rendering import OutputPiece, Renderer
+from momlint.source.jinja.rendering import UNKNOWN_END, UNKNOWN_START, OutputPiece, Renderer
 from momlint.source.jinja.unknown import unknown_name
 from momlint.source.values import Invalid, Scalar, folder_of, join
 
@@ -32,6 +45,8 @@ _LINKS = re.compile(
     r"|try_private)\b|bridges?\b|connector|shovel|federation|definitions|\w->\w)"
 )
 _DROP_IN = re.compile(r"/etc/[^/]+\.d/[^/]+")
+
+_REGEX_SECONDS = 2
 
 
 def apply(task: Task, host: ManagedHost) -> bool:
@@ -240,7 +255,7 @@ def _edit(task: Task, host: ManagedHost, path: str) -> bool:
         )
         host.edits += (edit,)
         if path in host.files:
-            line_edits.apply(edit, host)
+            apply_line_edit(edit, host)
     return True
 
 
@@ -264,3 +279,77 @@ def _may_match_link(pattern: str, *files: Installed) -> bool:
     lines = [line for file in files for line in file.text.splitlines() if _LINKS.search(line)]
     words = [] if "|" in pattern else re.findall(r"\w{3,}(?![?*{])", re.sub(r"\\.|\[.*?\]|\(.*\)", " ", pattern))
     return bool(pattern) and any(unknown_name(pattern) or all(word in line for word in words) for line in lines)
+
+
+def apply_line_edit(edit: LineEdit, host: ManagedHost) -> None:
+    """Change a file of a host, or record the edit's gap if the result is unknown."""
+    file = host.files[edit.path]
+    try:
+        # The list tells a timeout (None) from an unknown result ([None]).
+        changed = limited(_REGEX_SECONDS, lambda: [_changed(edit, file)])
+    except (re.error, OverflowError, RecursionError):
+        changed = None
+    if changed and changed[0] is not None:
+        host.files[edit.path] = file._replace(pieces=changed[0])
+    else:
+        host.unknown[edit.path] = edit.gap
+
+
+def _changed(edit: LineEdit, file: Installed) -> list[OutputPiece] | None:
+    """Return the pieces of a file after an edit, or None if the result is unknown."""
+    # The first line break of a partial file stands for its unknown start.
+    first = int(file.is_partial)
+    lines = [*re.compile(r".*\n|.+").finditer(file.text, first)]
+    pieces, added, newline = file.pieces, edit.line.pieces, OutputPiece("\n", edit.line.at, 0, 0)
+
+    def matching(pattern: str) -> list[tuple[int, int]]:
+        found = [line for line in lines if pattern and re.search(pattern, line[0], re.ASCII)]
+        return [(line.start(), line.start() + len(line[0].rstrip("\n"))) for line in found]
+
+    selected = matching(edit.pattern)
+    chosen = 0 if edit.is_first_match else -1
+    if edit.doubt:
+        # The product's reader decides whether the settings in an unknown block can affect routing.
+        touched = "".join(f"{text}\n" for text in (*(file.text[start:end] for start, end in selected), edit.line.text))
+        block = f"\n{UNKNOWN_START}{edit.doubt} %}}\n{touched}{UNKNOWN_END}\n"
+        return [*pieces, newline._replace(text=block)] if touched.strip() else pieces
+    if edit.is_removal:
+        if not edit.pattern:
+            selected = matching(rf"^{re.escape(edit.line.text)}\r?$")
+        for start, end in reversed(selected):
+            pieces = [*_spliced(pieces, start, end, [])]
+        return pieces
+    if selected:
+        if edit.has_backrefs and "\\" in edit.line.text:
+            return None
+        return [*_spliced(pieces, *selected[chosen], added)]
+    if edit.has_backrefs or file.has(edit.line.text):
+        return pieces
+    if edit.anchor == "BOF":
+        return [*_spliced(pieces, first, first, [*added, newline])]
+    if edit.anchor == "EOF" or not (anchors := matching(edit.anchor)):
+        return [*pieces, newline, *added]
+    start, end = anchors[chosen]
+    if edit.is_before:
+        return [*_spliced(pieces, start, start, [*added, newline])]
+    return [*_spliced(pieces, end, end, [newline, *added])]
+
+
+def _spliced(pieces: list[OutputPiece], start: int, end: int, new: list[OutputPiece]) -> Iterator[OutputPiece]:
+    """Yield the pieces with `new` in place of a range of their text. A piece outside the range keeps its identity."""
+    offset = 0
+    for piece in pieces:
+        low, high = max(start - offset, 0), max(end - offset, 0)
+        offset += len(piece.text)
+        if offset <= start:
+            yield piece
+            continue
+        if low:
+            yield piece._replace(text=piece.text[:low], end=piece.start + low if piece.literal else piece.end)
+        yield from new
+        new = []
+        if not high or not piece.text:
+            yield piece
+        elif high < len(piece.text):
+            yield piece._replace(text=piece.text[high:], start=piece.start + high if piece.literal else piece.start)
+    yield from new

@@ -14,13 +14,11 @@ from fnmatch import fnmatchcase
 from typing import NamedTuple
 
 from momlint.base.phrasing import phrase
-from momlint.readers.formats.ansible.effects import Folders
 from momlint.readers.formats.ansible.inventory import HostInventory
-from momlint.readers.formats.ansible.model import Task, unsupported
-from momlint.readers.formats.ansible.outlines import ANY, wildcards
+from momlint.readers.formats.ansible.outlines import ANY, Folders, wildcards
 from momlint.readers.formats.ansible.repository import AnsibleRepository, UnreadVariables, tables
 from momlint.readers.formats.ansible.roles import AnsibleRole, default_layers, variable_layers
-from momlint.readers.formats.ansible.task_syntax import TaskCall, module_name
+from momlint.readers.formats.ansible.tasks import Task, TaskCall, module_name, unsupported
 from momlint.readers.formats.ansible.variables import (
     EvaluatedValue,
     Evaluation,

@@ -15,8 +15,8 @@ from graphlib import CycleError, TopologicalSorter
 
 from momlint.base.phrasing import phrase
 from momlint.readers.formats.allow_lists import allow_lists
-from momlint.readers.formats.ansible.model import unlisted, unsupported
 from momlint.readers.formats.ansible.repository import AnsibleRepository, UnreadVariables
+from momlint.readers.formats.ansible.tasks import unlisted, unsupported
 from momlint.source.values import Invalid, PackagingFile, Scalar, Table, folder_of, join
 
 MAX_HOSTS = 2_000

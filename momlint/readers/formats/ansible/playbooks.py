@@ -3,6 +3,10 @@
 One run is a *pass*. It evaluates only the entries whose outline shows that they can affect a broker, and records the
 entries that it skips. `momlint.readers.formats.ansible.projects` repeats the pass with a larger `PassScope` until no
 skipped entry can matter. A *doubt* is the unknown value that decides whether a task runs.
+
+Checks the keywords of an entry against the allow-lists, and expands its loop.
+
+Loads the roles that plays and tasks name.
 """
 
 from __future__ import annotations
@@ -10,7 +14,7 @@ from __future__ import annotations
 import os
 import re
 from collections import Counter, defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from itertools import islice
@@ -18,30 +22,39 @@ from itertools import islice
 from momlint.base.loading import load
 from momlint.base.phrasing import phrase
 from momlint.readers.formats.allow_lists import allow_lists
-from momlint.readers.formats.ansible import file_modules, other_modules
-from momlint.readers.formats.ansible.applications import record_settings
-from momlint.readers.formats.ansible.broker_files import PathPatterns
-from momlint.readers.formats.ansible.effects import EntryOutline
+from momlint.readers.formats.ansible import broker_files, file_modules
+from momlint.readers.formats.ansible.broker_files import PathPatterns, record_start
 from momlint.readers.formats.ansible.frames import Frame, VariableState
-from momlint.readers.formats.ansible.includes import candidates, included_variables, load_variables
 from momlint.readers.formats.ansible.inventory import HostInventory
-from momlint.readers.formats.ansible.keywords import keyword_gaps, rounds_of, task_gaps
-from momlint.readers.formats.ansible.model import Installed, ManagedHost, Task, undecided, unlisted, unsupported
-from momlint.readers.formats.ansible.outlines import ANY, EntryOutlines, imported_playbook, inside
+from momlint.readers.formats.ansible.outlines import ANY, EntryOutline, EntryOutlines, imported_playbook, inside
 from momlint.readers.formats.ansible.repository import AnsibleRepository, UnreadVariables, tables
-from momlint.readers.formats.ansible.role_loading import RoleLoader
-from momlint.readers.formats.ansible.roles import AnsibleRole
+from momlint.readers.formats.ansible.roles import (
+    PARTS,
+    AnsibleRole,
+    candidate_files,
+    included_variables,
+    load_variables,
+    role_entries,
+    role_meta,
+)
+from momlint.readers.formats.ansible.services import record_settings
 from momlint.readers.formats.ansible.starts import PlaybookCommand
-from momlint.readers.formats.ansible.task_syntax import (
+from momlint.readers.formats.ansible.tasks import (
     COMMANDS,
     FREE_FORM,
     ROLE_INCLUDES,
     SECTIONS,
     TASK_INCLUDES,
+    Installed,
+    ManagedHost,
+    Task,
     TaskCall,
+    loop_items,
     loop_key,
+    undecided,
+    unlisted,
+    unsupported,
 )
-from momlint.readers.formats.ansible.units import record_start
 from momlint.readers.formats.ansible.variables import EvaluatedValue, Evaluation, Layer
 from momlint.source.jinja.filters import to_bool
 from momlint.source.jinja.unknown import UnknownTemplateValue, unknown_name
@@ -51,6 +64,8 @@ _PLAY_HOSTS = ("ansible_play_hosts", "ansible_play_hosts_all", "ansible_play_bat
 _LOCAL = ("", "localhost", "127.0.0.1")
 #: Whether something happens, or the unknown value that decides it.
 Outcome = bool | Scalar
+
+_NO_KEYWORDS = Table()
 
 
 @dataclass
@@ -487,7 +502,7 @@ class PlaybookRun:
         elif not outline.writes or (outline.has_links and task.module in COMMANDS):
             is_applied = False
         else:
-            is_applied = other_modules.apply(task, host)
+            is_applied = broker_files.apply_other_module(task, host)
         if outline.has_links and not is_applied:
             self.unread.add(task.at.source.file)
         return is_applied
@@ -524,7 +539,7 @@ class PlaybookRun:
     def _include_tasks(self, task: Task, frame: Frame, *, is_dynamic: bool) -> None:
         """Run the task file that a task names. If the name is partly unknown, run each possible file under a doubt."""
         name = task.argument("file", FREE_FORM)
-        files = candidates(task, "tasks", name.value)
+        files = candidate_files(task, "tasks", name.value)
         if unknown := unknown_name(name.value):
             frame = frame._replace(doubt=name.with_value(unknown))
             # Files that are included by name are not alternatives for this include.
@@ -538,3 +553,146 @@ class PlaybookRun:
             if is_dynamic:
                 self._loader.publish_imports(self.repository.document(file), frame)
             self._tasks(self.repository.document(file), frame)
+
+
+def keyword_gaps(entry: Table, section: str, keys: Sequence[str] | None = None) -> list[UnreadVariables]:
+    """Return the gaps among the keywords of an entry."""
+    gaps = []
+    for key in allow_lists("ansible")[section].gaps(entry if keys is None else keys):
+        value = entry[key]
+        is_off = (
+            key in ("check_mode", "delegate_facts")
+            and isinstance(value, Scalar)
+            and value.value.lower() in ("false", "no")
+        )
+        if not is_off:
+            gaps.append(unsupported(entry.at[key]))
+    for defaults in as_list(entry.get("module_defaults")):
+        if not isinstance(defaults, Mapping):
+            gaps.append(unsupported(entry.at["module_defaults"]))
+    return gaps
+
+
+def task_gaps(entry: Table, call: TaskCall) -> list[UnreadVariables]:
+    """Return the gaps among the keywords of a task."""
+    keywords = [key for key in entry if allow_lists("ansible")["task"].find(key)]
+    gaps = [*map(unsupported, call.unlisted), *keyword_gaps(entry, "task", keywords)]
+    return [*gaps, *(gap for control in tables(entry.get("loop_control")) for gap in unlisted(control, "loop_control"))]
+
+
+def rounds_of(entry: Table, task: Task, frame: Frame) -> Iterator[Frame]:
+    """Yield a frame for each item of a task's loop."""
+    if (key := loop_key(entry)) is None:
+        yield frame
+        return
+    items, control = loop_items(entry, key, task), entry.table("loop_control")
+    for index, item in enumerate(items if isinstance(items, list) else [items]):
+        values = {
+            control.string("loop_var") or "item": EvaluatedValue(item),
+            control.string("index_var"): EvaluatedValue(index),
+        }
+        may_skip = isinstance(item, UnknownTemplateValue) and key != "with_first_found"
+        doubt = entry.at[key].with_value(item.name) if may_skip else frame.doubt
+        yield frame._replace(parameters=(*frame.parameters, values), doubt=doubt)
+
+
+class RoleLoader:
+    """The roles of one run. `folders` are those of the roles that it has loaded."""
+
+    def __init__(self, repository: AnsibleRepository, outlines: EntryOutlines, state: VariableState) -> None:
+        self.folders: set[str] = set()
+        self._repository = repository
+        self._outlines = outlines
+        self._state = state
+        self._roles: dict[tuple[object, ...], AnsibleRole] = {}
+
+    def listed_roles(self, entries: Value, frame: Frame) -> list[AnsibleRole | tuple[Scalar, Table]]:
+        """Return the role of each entry, or the entry if the role is not in the repository."""
+        roles: list[AnsibleRole | tuple[Scalar, Table]] = []
+        for written, entry in role_entries(entries):
+            name = written
+            if "{" in written.value:
+                name = written.with_value(self._state.variables(frame).text(written))
+            folder = self._repository.role(name, frame.folders)
+            key = id(written), folder
+            if folder and (frame.roles or key not in self._roles):
+                self._roles[key] = self.load_role(name, folder, entry, {}, frame)
+            if folder:
+                roles.append(self._roles[key])
+            else:
+                roles.append((name, entry))
+        return roles
+
+    def load_role(self, name: Scalar, folder: str, entry: Table, files: dict[str, str], frame: Frame) -> AnsibleRole:
+        """Read a role and its dependencies."""
+        self._state.enter(frame.depth)
+        self.folders.add(folder)
+        meta = role_meta(self._repository, folder)
+        stems = (join(folder, f"{part}/{files.get(part, 'main')}") for part in ("defaults", "vars"))
+        defaults, variables = (
+            self._repository.variables(self._repository.first([f"{stem}.yml"]) or stem) for stem in stems
+        )
+        allows_duplicates = to_bool(meta.string("allow_duplicates"))
+        role = AnsibleRole(
+            name,
+            folder,
+            entry,
+            files,
+            meta,
+            defaults,
+            variables,
+            dependencies=(),
+            missing=(),
+            is_included=False,
+            allows_duplicates=allows_duplicates,
+        )
+        inner = frame._replace(folders=inside(folder, frame.folders), roles=(*frame.roles, role), depth=frame.depth + 2)
+        listed = self.listed_roles(meta.get("dependencies"), inner)
+        role.dependencies = [other for other in listed if isinstance(other, AnsibleRole)]
+        role.missing = [other for other in listed if not isinstance(other, AnsibleRole)]
+        return role
+
+    def included_role(self, task: Task, entry: Table, frame: Frame) -> AnsibleRole | None:
+        """Return the role that a task includes or imports, or None if it is not in the repository."""
+        name = task.argument("name", "role")
+        if not (folder := self._repository.role(name, frame.folders)):
+            return None
+        files = {part: file for part in PARTS if (file := task.argument(f"{part}_from").value)}
+        key = id(task.arguments), id(entry), folder, *files.items()
+        if key not in self._roles:
+            keywords = Table()
+            keywords.update(vars=entry.get("vars"))
+            self._roles[key] = role = self.load_role(name, folder, keywords, files, frame)
+            role.is_included = True
+            role.allows_duplicates = to_bool(task.argument("allow_duplicates", default="yes").value)
+        return self._roles[key]
+
+    def part(self, role: AnsibleRole, part: str) -> Value:
+        """Return the tasks or the handlers of a role."""
+        file = self._repository.yaml_file(join(role.folder, f"{part}/{role.files.get(part, 'main')}"))
+        return self._repository.document(file) if file else None
+
+    def publish_imports(self, entries: Value, frame: Frame) -> None:
+        """Expose to the play the variables of the roles that these tasks import, as Ansible does at load time."""
+        self._state.enter(frame.depth)
+        for call, folders in self._outlines.imported_roles(entries, frame.folders):
+            inner = frame._replace(folders=folders, depth=frame.depth + 2)
+            task = self._state.task(call, inner)
+            if role := self.included_role(task, _NO_KEYWORDS, inner):
+                self.publish_imports_of(role, inner)
+                self.publish(role, task, default="yes")
+
+    def publish_imports_of(self, role: AnsibleRole, frame: Frame) -> None:
+        """Expose to the play the variables of the roles that a role and its dependencies import."""
+        frame = frame._replace(folders=inside(role.folder, frame.folders))
+        for dependency in role.dependencies:
+            self.publish_imports_of(dependency, frame)
+        if self._outlines.role(role.folder, frame.folders, role.files).total.steers:
+            self.publish_imports(self.part(role, "tasks"), frame)
+
+    def publish(self, role: AnsibleRole, task: Task, default: str) -> None:
+        """Expose to the play the variables of an included or imported role, if it is public."""
+        if to_bool(task.argument("public", default=default).value):
+            self._state.public.append(role)
+            if role.exported or role.defaults or role.needed_defaults:
+                self._state.shared[id(task.at)] = task.at

@@ -19,17 +19,15 @@ from typing import NamedTuple
 from momlint.base.access import Access
 from momlint.base.phrasing import fields_of
 from momlint.readers.formats import unread
-from momlint.readers.formats.ansible import is_playbook, is_role_entry, line_edits
-from momlint.readers.formats.ansible.applications import add_applications
+from momlint.readers.formats.ansible import file_modules, is_playbook, is_role_entry
 from momlint.readers.formats.ansible.broker_files import has_broker, is_read, path_pattern, product_of
-from momlint.readers.formats.ansible.effects import EntryOutline
 from momlint.readers.formats.ansible.inventory import HostInventory, find_inventories, named_inventory
-from momlint.readers.formats.ansible.model import ManagedHost, unsupported
-from momlint.readers.formats.ansible.outlines import ANY, EntryOutlines, imported_playbook
+from momlint.readers.formats.ansible.outlines import ANY, EntryOutline, EntryOutlines, imported_playbook
 from momlint.readers.formats.ansible.playbooks import PassScope, PlaybookRun
 from momlint.readers.formats.ansible.repository import AnsibleRepository, UnreadVariables, tables
-from momlint.readers.formats.ansible.services import add_services, starts_containers
+from momlint.readers.formats.ansible.services import add_applications, add_services, starts_containers
 from momlint.readers.formats.ansible.starts import PlaybookCommand, PlaybookCommands, settings
+from momlint.readers.formats.ansible.tasks import ManagedHost, unsupported
 from momlint.readers.formats.ansible.variables import EvaluatedValue, Evaluation, Layer, extra_value
 from momlint.readers.formats.known_products import Products
 from momlint.readers.formats.model import Project
@@ -376,7 +374,7 @@ def _apply_changes(host: ManagedHost, combined: ManagedHost) -> None:
     """Apply the line edits and the appended text of one run's `host` to the combined files."""
     for edit in host.edits:
         if edit.path in combined.files and (edit.path not in host.files or host.files[edit.path].is_partial):
-            line_edits.apply(edit, combined)
+            file_modules.apply_line_edit(edit, combined)
     for path, file in host.files.items():
         if file.is_partial:
             before = combined.files.setdefault(path, file)

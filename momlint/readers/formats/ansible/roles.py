@@ -1,19 +1,24 @@
 """Represents a use of an Ansible role, and orders the variables of roles as Ansible does.
 
 A *layer* is one source of variables, and later layers win. A *public* role shows its variables to the whole play.
+
+Finds the task and variable files that a play or task names.
 """
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 
+from momlint.base.phrasing import phrase
 from momlint.readers.formats.allow_lists import allow_lists
-from momlint.readers.formats.ansible.includes import plain
-from momlint.readers.formats.ansible.repository import AnsibleRepository, tables
-from momlint.readers.formats.ansible.variables import Layer
-from momlint.source.values import Scalar, Table, Value, as_list, join
+from momlint.readers.formats.ansible.repository import AnsibleRepository, UnreadVariables, holds_secrets, tables
+from momlint.readers.formats.ansible.tasks import FREE_FORM, Task
+from momlint.readers.formats.ansible.variables import EvaluatedValue, Layer
+from momlint.source.jinja.unknown import UnknownTemplateValue, unknown_name
+from momlint.source.values import Scalar, Table, Value, as_list, join, walk
 
 #: The folders of a role whose main file an include can replace, as in ``tasks_from``.
 PARTS = ("tasks", "handlers", "vars", "defaults")
@@ -97,3 +102,59 @@ def variable_layers(public: Sequence[AnsibleRole], chain: Sequence[AnsibleRole])
     layers = [layer for role in public for layer in role.exported]
     layers += [layer for role in chain for layer in (*tables(role.entry.get("vars")), *role.variables)]
     return [*layers, *chain[-1].exported, *tables(chain[-1].entry.get("vars"))] if chain else layers
+
+
+def candidate_files(task: Task, kind: str, name: str) -> list[str]:
+    """Return the file with this name. If part of the name is unknown, return every file that fits."""
+    return task.glob(kind, re.sub(r"\$\{[^}]*\}", "*", name))
+
+
+def load_variables(task: Task, names: Sequence[Scalar]) -> list[Layer]:
+    """Return the variables of the first file that exists. A variable is unknown if the possible files differ on it."""
+    files: list[str] = []
+    for name in names:
+        found = candidate_files(task, "vars", name.value)
+        files += found
+        if found and not unknown_name(name.value):
+            break
+    if not files and names and not any(holds_secrets(name.value) for name in names):
+        problem = names[0].problem(phrase("variable-file-missing"), "add the file, or correct its path")
+        return [task.repository.missing_variables(join(names[0].source.folder, names[0].value), problem)]
+    layers = [layer for file in files for layer in task.repository.variable_file(file)]
+    if len(files) == 1:
+        return [*layers]
+    values: dict[str, Value | EvaluatedValue] = {}
+    for table in (layer for layer in layers if isinstance(layer, Table)):
+        for key, value in table.items():
+            before = values.setdefault(key, value)
+            if isinstance(before, EvaluatedValue) or plain(before) != plain(value):
+                values[key] = EvaluatedValue(UnknownTemplateValue(key))
+    return [values, *(layer for layer in layers if isinstance(layer, UnreadVariables))]
+
+
+def included_variables(task: Task) -> list[Layer]:
+    """Return the variables that an ``include_vars`` task sets."""
+    folder = task.argument("dir")
+    layers: list[Layer]
+    if not folder.value:
+        layers = load_variables(task, [task.argument("file", FREE_FORM)])
+    elif path := next(filter(task.repository.children, task.paths("vars", folder.value)), None):
+        layers = [*task.repository.variables(path)]
+    else:
+        problem = folder.problem(phrase("variable-folder-missing"), "add the folder, or correct its path")
+        layers = [] if holds_secrets(folder.value) else [UnreadVariables(problem)]
+    hidden = [layer for layer in layers if isinstance(layer, UnreadVariables)]
+    values = {key: value for layer in layers if not isinstance(layer, UnreadVariables) for key, value in layer.items()}
+    if name := task.argument("name").value:
+        table = Table()
+        table.update({key: value for key, value in values.items() if not isinstance(value, EvaluatedValue)})
+        values = {name: table if len(table) == len(values) else EvaluatedValue(UnknownTemplateValue(name))}
+        hidden = [UnreadVariables(layer.problem, [name]) for layer in hidden]
+    if task.doubt:
+        values = {key: EvaluatedValue(UnknownTemplateValue(key)) for key in values}
+    return [values, *hidden]
+
+
+def plain(value: Value) -> tuple[object, ...]:
+    """Return the content of a value without its locations."""
+    return tuple((path, scalar.value) for path, scalar in walk(value))

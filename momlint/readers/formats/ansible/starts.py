@@ -19,8 +19,8 @@ import yaml
 from momlint.base.drives import is_within
 from momlint.base.phrasing import phrase
 from momlint.readers.formats.allow_lists import allow_lists
-from momlint.readers.formats.ansible.model import matching_files, unsupported
 from momlint.readers.formats.ansible.repository import AnsibleRepository, UnreadVariables, holds_secrets
+from momlint.readers.formats.ansible.tasks import matching_files, unsupported
 from momlint.readers.formats.ansible.variables import EvaluatedValue, Layer
 from momlint.readers.formats.registry import DOCUMENT_SUFFIXES
 from momlint.source.jinja.unknown import UnknownTemplateValue

@@ -3,22 +3,27 @@
 A value that is unknown before deployment becomes a placeholder, such as ``${Stage}``. A guard is the condition under
 which a resource or a value exists (see `momlint.readers.formats.conditions`). Throughout the module, `at` is the text in
 the template where a result or an error is located.
+
+Converts the conditions of a template to guards, so that unknown ones can be compared.
+
+A guard is the condition under which a resource or a value exists (see `momlint.readers.formats.conditions`).
+
+Applies the parts of the SAM transform that lie outside the properties of a resource.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
+from functools import reduce
 from typing import NamedTuple, TypeAlias
 
 from momlint.base.loading import load
 from momlint.base.phrasing import phrase
 from momlint.readers.formats.allow_lists import allow_lists
-from momlint.readers.formats.cloudformation.conditions import StackConditions
-from momlint.readers.formats.cloudformation.sam import with_sam_sections
-from momlint.readers.formats.conditions import Guard, both, implies, is_possible, opposite
+from momlint.readers.formats.conditions import Guard, both, digest, either, equals, implies, is_possible, opposite
 from momlint.readers.formats.exchange import ExchangeKey, Provided, ValueExchange
 from momlint.readers.formats.known_products import Products
 from momlint.readers.formats.resources import Attribute, Attributes, Resource, text_of
@@ -31,7 +36,19 @@ from momlint.readers.formats.strings import (
     placeholder,
     separated,
 )
-from momlint.source.values import YAML_BOOLEANS, Invalid, Scalar, Slicer, Table, Value
+from momlint.source.values import (
+    YAML_BOOLEANS,
+    Invalid,
+    Scalar,
+    Slicer,
+    Table,
+    Value,
+    mapping_of,
+    overlaid,
+    table_of,
+    text_at,
+    walk,
+)
 
 #: Limits of one template. A step evaluates one value, or produces one piece of a string.
 MAX_STEPS = 1_000_000
@@ -44,6 +61,9 @@ _DYNAMIC_REFERENCE = re.compile(r"\{\{resolve:ssm:((?:\$\{[^{}]*\}|[^{}:])++)(?:
 
 #: The entries of a table are not yet evaluated. An unknown value of any type is a placeholder.
 Result: TypeAlias = LocatedString | list["Result"] | Table | None
+
+_SERVERLESS = "AWS::Serverless::"
+_ATTRIBUTES = ("Connectors", "IgnoreGlobals")
 
 
 def long_form(tag: Scalar, value: Value) -> Value:
@@ -452,3 +472,121 @@ def _logic(at: Scalar, operands: Sequence[LocatedString]) -> LocatedString:
         return placeholder(unknown, at)
     results = {"Fn::Equals": operands[0] == operands[-1], "Fn::Not": operands[0] != "true", "Fn::And": True}
     return inserted(str(results.get(at.value, False)).lower(), at)
+
+
+class StackConditions:
+    """The guards of one stack. `string` evaluates a value. `prefix` distinguishes stacks that share a template."""
+
+    def __init__(self, template: Table, string: Callable[[Value, Scalar], LocatedString], prefix: str) -> None:
+        self._template, self._string, self._prefix = template, string, prefix
+        self._guards: dict[str, Guard] = {}
+
+    def named(self, name: Scalar) -> Guard:
+        """Return the guard of a condition. Raise `Invalid` if it is malformed."""
+        if name.value not in self._guards:
+            reference = Table([(name.with_value("Condition"), name)])
+            stated = self._template.table("Conditions").get(name.value)
+            self._guards[name.value] = self._guard(stated or reference, name, is_declared=stated is not None)
+        return self._guards[name.value]
+
+    def _guard(self, value: Value, at: Scalar, *, is_declared: bool = True) -> Guard:
+        """Convert a condition to a guard. An expression of another form becomes one unknown boolean."""
+        truth = self._string(value, at)
+        if not truth.unknown:
+            return truth == "true"
+        function, operands = next(iter(value.items())) if isinstance(value, Table) and is_declared else ("", None)
+        match function, operands:
+            case "Condition", Scalar() as name:
+                return self.named(name)
+            case "Fn::Not", [operand]:
+                return opposite(self._guard(operand, at))
+            case "Fn::And", list(conjuncts) if conjuncts:
+                return reduce(both, (self._guard(operand, at) for operand in conjuncts))
+            case "Fn::Or", list(disjuncts) if disjuncts:
+                return either(self._guard(operand, at) for operand in disjuncts)
+            case "Fn::Equals", [left, right]:
+                for subject, other in ((left, right), (right, left)):
+                    if not (constant := self._string(other, at)).unknown:
+                        return equals(self._subject(subject, at), str(constant))
+        return equals(self._subject(value, at))
+
+    def _subject(self, value: Value, at: Scalar) -> str:
+        """Return a unique name for an expression. All functions of one parameter share a placeholder."""
+        return digest(f"{at.source.file} {self._prefix} {_written(value)}")
+
+
+def _written(value: Value) -> object:
+    """Return a value as plain dictionaries, lists and strings, without its locations."""
+    if isinstance(value, Table):
+        return {key: _written(item) for key, item in value.items()}
+    if isinstance(value, list):
+        return [_written(item) for item in value]
+    return value and value.value
+
+
+def with_sam_sections(template: Table) -> Table:
+    """Copy a template, with its ``Globals`` in each resource and its embedded connectors as resources."""
+    resources, defaults = template.get("Resources"), template.get("Globals")
+    if not isinstance(resources, Table):
+        return template
+    expanded = Table()
+    for name, entry in resources.items():
+        if isinstance(entry, Table):
+            expanded.put(resources.at[name], _with_defaults(entry, defaults))
+            for key, connector in _connectors(resources.at[name], entry):
+                expanded.put(key, connector)
+        else:
+            expanded.put(resources.at[name], entry)
+    return overlaid(template, Table([(template.at["Resources"], expanded)]))
+
+
+def _with_defaults(entry: Table, sections: Value) -> Table:
+    """Return a resource with the defaults for its type, and without ``Connectors`` and ``IgnoreGlobals``.
+
+    `sections` is the template's ``Globals``. The defaults that ``IgnoreGlobals`` lists do not apply.
+    """
+    type_ = text_at(entry, "Type")
+    has_section = isinstance(sections, Table) and type_.startswith(_SERVERLESS)
+    defaults = mapping_of(mapping_of(sections).get(type_.removeprefix(_SERVERLESS))) if has_section else None
+    if not defaults and entry.keys().isdisjoint(_ATTRIBUTES):
+        return entry
+    result = Table((entry.at[key], value) for key, value in entry.items() if key not in _ATTRIBUTES)
+    ignored = {name.value for _, name in walk(entry.get("IgnoreGlobals"))}
+    if defaults and "*" not in ignored:
+        kept = Table((defaults.at[key], value) for key, value in defaults.items() if key not in ignored)
+        at = entry.at.get("Properties", entry.at["Type"].with_value("Properties"))
+        result.put(at, _merged(kept, entry.get("Properties") or Table()))
+    return result
+
+
+def _merged(default: Value, override: Value) -> Value:
+    """Merge mappings and concatenate lists. Any other value of the resource replaces the default."""
+    if isinstance(default, list) and isinstance(override, list):
+        return [*default, *override]
+    # An intrinsic function is written as a mapping, but it stands for one value and is not merged.
+    if (
+        not isinstance(default, Table)
+        or not isinstance(override, Table)
+        or _is_function(default)
+        or _is_function(override)
+    ):
+        return override
+    return overlaid(
+        default, Table((override.at[key], _merged(default.get(key), value)) for key, value in override.items())
+    )
+
+
+def _is_function(table: Table) -> bool:
+    return len(table) == 1 and all(key == "Ref" or key.startswith("Fn::") for key in table)
+
+
+def _connectors(source: Scalar, entry: Table) -> Iterator[tuple[Scalar, Table]]:
+    """Yield the connectors of a resource, each with SAM's logical id."""
+    for name, stated in mapping_of(entry.get("Connectors")).items():
+        at = entry.at["Connectors"]
+        source_property = Table([(at.with_value("Source"), table_of(Id=source))])
+        connector = table_of(Type=at.with_value(f"{_SERVERLESS}Connector"))
+        connector.put(
+            at.with_value("Properties"), overlaid(mapping_of(mapping_of(stated).get("Properties")), source_property)
+        )
+        yield at.with_value(source.value + name), connector

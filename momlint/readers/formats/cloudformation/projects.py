@@ -2,37 +2,68 @@
 
 An adapter converts the resources of one product to its configuration. A tree is a list of stacks: the outermost one
 first, and then its nested stacks. A piece is a `TemplateGroup`.
+
+Converts ``AWS::ECS::TaskDefinition`` and the resources around it for the ECS reader.
+
+Reports the parts of a template that can reach a broker and that no allow-list accepts.
 """
 
 from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import NamedTuple
 
 from momlint.base.access import Access
 from momlint.base.components import DisjointSets
+from momlint.base.phrasing import phrase
 from momlint.base.read_cache import real_path
 from momlint.base.search import reachable
-from momlint.readers.formats.allow_lists import resource_lists
+from momlint.findings import Problem
+from momlint.readers.formats.allow_lists import AllowList, allow_lists, not_read, resource_lists
 from momlint.readers.formats.cloudformation import CUSTOM, HAS_NESTED_STACK, NESTING, TASK, adapted_types
-from momlint.readers.formats.cloudformation.ecs import add_ecs
-from momlint.readers.formats.cloudformation.intrinsics import TemplateStack
-from momlint.readers.formats.cloudformation.nesting import StackInstance, instantiate, resources_for, types_in
-from momlint.readers.formats.cloudformation.parameters import overridden, ssm_names
-from momlint.readers.formats.cloudformation.templates import Templates
-from momlint.readers.formats.cloudformation.unlisted import unlisted
+from momlint.readers.formats.cloudformation.intrinsics import MAX_DEPTH, Result, TemplateStack
+from momlint.readers.formats.cloudformation.templates import (
+    StackInstance,
+    Templates,
+    instantiate,
+    overridden,
+    resources_for,
+    ssm_names,
+    types_in,
+)
 from momlint.readers.formats.ecs import has_broker_image
+from momlint.readers.formats.ecs.resources import AwsResource, keep_unread, property_name, scalar_of
+from momlint.readers.formats.ecs.tasks import add_tasks, is_evaluated
 from momlint.readers.formats.filesystem import open_source
 from momlint.readers.formats.known_products import Products
 from momlint.readers.formats.model import Project
 from momlint.readers.formats.packaging import Adapter
 from momlint.readers.formats.resource_sets import ResourceSet
+from momlint.readers.formats.strings import unknown_value
 from momlint.readers.formats.unread import leftovers
 from momlint.source.garbage_collector import collector_paused
-from momlint.source.values import Invalid, PackagingFile, Scalar, walk
+from momlint.source.values import Invalid, PackagingFile, Scalar, Table, Value, walk
+
+_KINDS = {
+    "AWS::ECS::TaskDefinition": "task",
+    "AWS::ECS::Service": "service",
+    "AWS::ServiceDiscovery::Service": "registry",
+    "AWS::ServiceDiscovery::PrivateDnsNamespace": "namespace",
+    "AWS::ServiceDiscovery::PublicDnsNamespace": "namespace",
+    "AWS::ServiceDiscovery::HttpNamespace": "namespace",
+    "AWS::ElasticLoadBalancingV2::LoadBalancer": "balancer",
+    "AWS::ElasticLoadBalancingV2::Listener": "listener",
+    "AWS::ElasticLoadBalancingV2::TargetGroup": "group",
+    "AWS::Route53::RecordSet": "record",
+    "AWS::Route53::RecordSetGroup": "record",
+    "AWS::ECR::Repository": "repository",
+}
+
+#: Resources that run another template or a program.
+_OPAQUE = re.compile(r"Custom::.*|AWS::CloudFormation::(?:CustomResource|Stack|StackSet)|.*::MODULE")
 
 
 class TemplateGroup(NamedTuple):
@@ -240,4 +271,114 @@ def _add_unlisted(project: Project, stack: TemplateStack, guarded: Sequence[str]
     """Report what the allow lists do not cover, around the resources of these `types`."""
     brokers = {name for name, type_ in types_in(stack.template).items() if type_ in types}
     lists = resource_lists(*stack.products.aws.allow_lists)
-    project.problems += unlisted(stack.template, brokers, guarded, types, lists)
+    project.problems += unlisted_parts(stack.template, brokers, guarded, types, lists)
+
+
+def add_ecs(project: Project, resources: Table, stack: TemplateStack, access: Access) -> list[tuple[int, int]]:
+    """Add the containers of a template. Return the ranges of offsets that they account for."""
+    declared = list(_declared(resources, stack, project))
+    if not add_tasks(project, declared, access, stack.products):
+        return []
+    tasks = (resources[resource.address] for resource in declared if is_evaluated(resource))
+    return [(scalar.start, scalar.end) for task in tasks for _, scalar in walk(task)]
+
+
+def _declared(resources: Table, stack: TemplateStack, project: Project) -> Iterator[AwsResource]:
+    """Yield the resources that the ECS reader uses.
+
+    If its condition is false, a task definition or service gets a count of 0, and any other resource is left out.
+    """
+    for name, entry in resources.items():
+        type_ = entry.get("Type") if isinstance(entry, Table) else None
+        if not (isinstance(entry, Table) and isinstance(type_, Scalar) and type_.value in _KINDS):
+            continue
+        at, condition = resources.at[name], entry.scalar("Condition")
+        truth = stack.condition(condition) if condition else None
+        resource = AwsResource(_KINDS[type_.value], name, at, _table(entry.table("Properties"), stack, project, 0))
+        if truth == "false":
+            if resource.kind not in ("task", "service"):
+                continue
+            # A task definition without a service would count as running.
+            resource.properties.put(at.with_value("desiredcount"), at.with_value("0"))
+        if condition and truth and truth.unknown:
+            resource.problems.append(unknown_value(condition, "this condition", truth.unknown))
+        yield resource
+
+
+def _table(written: Table, stack: TemplateStack, project: Project, depth: int) -> Table:
+    table = Table()
+    for key in filter(property_name, written):
+        at = written.at[key]
+        stack.spend(1, at)
+        if depth > MAX_DEPTH:
+            raise Invalid(at, phrase("too-deep", limit=MAX_DEPTH))
+        table.put(
+            at.with_value(property_name(key)), _value(stack.evaluate(written[key]), at, stack, project, depth + 1)
+        )
+    for key in (key for key in written if written[key] and not property_name(key)):
+        keep_unread(table, written.at[key])
+    return table
+
+
+def _value(result: Result, at: Scalar, stack: TemplateStack, project: Project, depth: int) -> Value:
+    if isinstance(result, Table):
+        return _table(result, stack, project, depth)
+    if isinstance(result, list):
+        return [_value(member, at, stack, project, depth + 1) for member in result]
+    if result is None:
+        return None
+    return scalar_of(result, project) if result else at.with_value("")
+
+
+def unlisted_parts(
+    template: Table,
+    read: Collection[str],
+    guarded: Collection[str],
+    types: Collection[str],
+    lists: Mapping[str, AllowList],
+) -> Iterator[Problem]:
+    """Report a template with brokers. `read` names their resources, and `types` are the types that have a reader.
+
+    A nested stack or custom resource that receives one of the `guarded` resources is a gap.
+    """
+    sections, resources = allow_lists("cloudformation"), template.table("Resources")
+    yield from (not_read(template.at[name], name) for name in sections["section"].gaps(template))
+    for transform in template.entries("Transform"):
+        macro = transform.scalar("Name") if isinstance(transform, Table) else transform
+        if macro and sections["transform"].status(macro.value) == "gap":
+            yield not_read(macro, macro.value)
+    for section in ("Parameters", "Mappings", "Conditions"):
+        yield from _macros(template.get(section))
+    for name, entry in resources.items():
+        if name in read and isinstance(entry, Table):
+            properties, keys = entry.table("Properties"), lists.get(entry.string("Type"))
+            yield from (not_read(entry.at[key], key) for key in sections["attribute"].gaps(entry))
+            if keys:
+                yield from (not_read(properties.at[key], key) for key in keys.gaps(properties))
+            yield from _macros(properties)
+        elif name.startswith("Fn::"):
+            if not name.startswith("Fn::ForEach::") or any(value.value in types for _, value in walk(entry)):
+                yield not_read(resources.at[name], name)
+        elif isinstance(entry, Table) and "Fn::Transform" in entry:
+            yield not_read(entry.at["Fn::Transform"], "Fn::Transform")
+        elif isinstance(entry, Table) and _OPAQUE.fullmatch(entry.string("Type")) and _receives(entry, guarded):
+            yield resources.at[name].problem(
+                phrase("broker-passed-on"), "review its effect on routing, and then suppress this note"
+            )
+
+
+def _macros(value: Value) -> Iterator[Problem]:
+    pending = [value]
+    for current in pending:
+        if isinstance(current, Table) and "Fn::Transform" in current:
+            yield not_read(current.at["Fn::Transform"], "Fn::Transform")
+        if isinstance(current, Table):
+            pending += current.values()
+        elif isinstance(current, list):
+            pending += current
+
+
+def _receives(entry: Table, resources: Collection[str]) -> bool:
+    """Return whether a resource gets the id of another one. An endpoint only lets a client connect."""
+    references = (value.value for path, value in walk(entry.get("Properties")) if path[-1:] in (("Ref",), ("Fn::Sub",)))
+    return any(text in resources or any(f"${{{name}}}" == text for name in resources) for text in references)

@@ -1,4 +1,9 @@
-"""Works out the base image, files, environment and command of a local build, without running anything."""
+"""Adds an image that the repository builds to a container that Kubernetes or ``docker run`` starts.
+
+Works out the base image, files, environment and command of a local build, without running anything.
+
+Finds the Dockerfile of an image that the repository builds outside the service that runs it.
+"""
 
 from __future__ import annotations
 
@@ -8,18 +13,36 @@ import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 
+from momlint.base.drives import nearness
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.readers.formats.allow_lists import allow_lists
-from momlint.readers.formats.compose.build_index import has_product_word
-from momlint.readers.formats.compose.checkout import in_checkout
+from momlint.readers.formats.compose.build_commands import ImageBuild
+from momlint.readers.formats.compose.builds import (
+    DeclaredBuild,
+    builds_below,
+    has_product_word,
+    mentions_product,
+    short_name,
+)
 from momlint.readers.formats.compose.dockerfile import Instruction, default_name, exec_form, instructions
-from momlint.readers.formats.compose.interpolation import interpolate
-from momlint.readers.formats.compose.published import is_official, known_build
-from momlint.readers.formats.compose.sources import Sources
-from momlint.readers.formats.filesystem import ContainerFiles, Ignored, Mount, below, container_path, exists, host_mount
-from momlint.readers.formats.model import BuildContext, BuildStep
-from momlint.source.values import Invalid, Scalar, Table, join
+from momlint.readers.formats.compose.sources import Sources, in_checkout
+from momlint.readers.formats.compose.variables import interpolate
+from momlint.readers.formats.filesystem import (
+    ContainerFiles,
+    ContainerPaths,
+    Ignored,
+    Mount,
+    below,
+    container_path,
+    exists,
+    host_mount,
+    root_of,
+)
+from momlint.readers.formats.known_products import Products
+from momlint.readers.formats.model import BuildContext, BuildStep, Project, Service
+from momlint.source.generated_text import embedded
+from momlint.source.values import Invalid, Scalar, Table, join, table_of
 
 MAX_COPIES = 2_000
 MAX_STEPS = 50
@@ -27,6 +50,44 @@ MAX_STEPS = 50
 MAX_PARENTS = 4
 
 _ARCHIVES = (".tar", ".tar.gz", ".tgz", ".tar.bz2", ".tar.xz")
+
+#: An unset variable does not stand for these namespaces, because a repository cannot push to them.
+_VENDORS = r"(?:.*/)?(?:library|apache|bitnami(?:legacy)?|%s)"
+_UNKNOWN = re.compile(r"\$\{\w*\}")
+
+
+def add_image(
+    project: Project, service: Service, files: ContainerFiles, name: Scalar, products: Products
+) -> ContainerFiles:
+    """Put the image `name` below a service's `files`, command and environment. Return the service's new files."""
+    sources = Sources(files.access, products)
+    image = named_image(name, sources)
+    if image == BuiltImage(name.value):
+        return files
+    project.texts.update(sources.texts)
+    return add_built_image(project, service, files, image)
+
+
+def add_built_image(project: Project, service: Service, files: ContainerFiles, image: BuiltImage) -> ContainerFiles:
+    """Like `add_image`, for an image whose Dockerfile has been read."""
+    container = service.container
+    project.origins.update((copy.name, embedded(copy.name, copy.content)[1]) for copy in image.copies if copy.content)
+    folder = image.working_dir if files.working_dir == "/" else files.working_dir
+    service.files = files = ContainerFiles([*files.mounts, *reversed(image.copies)], folder, files.access)
+    service.problems += image.problems
+    service.build, service.built_from = image.steps, image.context
+    service.container = container._replace(
+        image=image.base,
+        is_built=True,
+        is_build_plain=image.is_plain,
+        working_dir=container.working_dir or image.working_dir.rstrip("/"),
+        entrypoint=container.entrypoint or [word.sourced() for word in image.entrypoint],
+        command=container.command or [word.sourced() for word in image.command if not container.entrypoint],
+        environment={**{key: value.sourced() for key, value in image.environment.items()}, **container.environment},
+        paths=ContainerPaths(files, service.problems),
+        opaque=[*container.opaque, *files.opaque(image.copies)],
+    )
+    return files
 
 
 @dataclass(slots=True)
@@ -162,7 +223,7 @@ class _Builder:
 
     def _apply(self, instruction: Instruction) -> None:
         """Apply one Dockerfile instruction to the image of the current stage."""
-        from momlint.readers.formats.compose.build_steps import command_of, is_housekeeping
+        from momlint.readers.formats.compose.dockerfile import command_of, is_housekeeping
 
         image, arguments = self._image, instruction.arguments
         match instruction.keyword:
@@ -230,7 +291,7 @@ class _Builder:
 
     def _copy(self, instruction: Instruction) -> None:
         """Add the files of a ``COPY`` or ``ADD`` instruction to the image, and report unsupported flags."""
-        from momlint.readers.formats.compose.build_steps import CONFIG_NAME
+        from momlint.readers.formats.compose.dockerfile import CONFIG_NAME
 
         image, at = self._image, instruction.arguments
         words = self._words(at)
@@ -325,7 +386,7 @@ class _Builder:
 
     def _add_step(self, instruction: Instruction) -> None:
         """Record a ``RUN`` that may write a broker's config, for the shell evaluator to run later."""
-        from momlint.readers.formats.compose.build_steps import edit_command, generator_in, installed_files, unread_edit
+        from momlint.readers.formats.compose.dockerfile import edit_command, generator_in, installed_files, unread_edit
 
         image, at = self._image, instruction.arguments
         copied, products = ContainerFiles(image.copies, "/", self._sources.access), self._sources.products
@@ -349,3 +410,86 @@ def _file_name(mount: Mount, path: str) -> str:
     name = posixpath.basename(path)
     is_folder = os.path.isdir(mount.name) if mount.name else not re.fullmatch(r"[^*?]+\.\w{2,}", name)
     return "" if is_folder else name
+
+
+def known_build(image: Scalar, sources: Sources) -> Table | None:
+    """Return the Compose `build` section of a broker's image, if the nearest files state one way to build it."""
+    name, folder, access = short_name(image.value), image.source.folder, sources.access
+    products = sources.products
+    if not name or "$" in name:
+        return None
+    root = root_of(image.source.file, access)
+    # The folder has its own search, because the search of a large repository may not reach it.
+    candidates = _matching(image, folder, sources)
+    if is_official(image.value, products):
+        candidates = [
+            candidate
+            for candidate in candidates
+            if candidate.file in (join(folder, "Makefile"), join(folder, "build.sh"))
+        ]
+    elif not candidates and os.path.dirname(root) != root:
+        candidates = _matching(image, root, sources)
+    ranks = [_rank(candidate, image) for candidate in candidates]
+    highest = max(ranks, default=None)
+    best = [candidate for candidate, rank in zip(candidates, ranks, strict=True) if rank == highest]
+    if len({candidate.build[1:] for candidate in best}) != 1 or not best[0].build.context:
+        return None
+    is_named = re.search(f"mq|broker|mirror|{products.distributions.pattern}", image.value)
+    if not is_named and not mentions_product(best[0].build.dockerfile, access, products):
+        return None
+    try:
+        sources.open(best[0].file)
+    except OSError:
+        return None  # It is not a text file.
+    return _section(best[0].build, image)
+
+
+def is_official(image: str, products: Products) -> bool:
+    """Return whether an image is public. A build replaces such an image only for the files in its own folder."""
+    return "/" not in image and not image.startswith("$") and products.distributions.is_stock(image)
+
+
+def _matching(image: Scalar, folder: str, sources: Sources) -> list[DeclaredBuild]:
+    access, products = sources.access, sources.products
+    stated = builds_below(folder, access, products).get(short_name(image.value), ()) if access.has(folder) else ()
+    if re.fullmatch(_VENDORS % "|".join(products.distributions.publishers), namespace := _parts(image.value)[0]):
+        stated = [candidate for candidate in stated if _parts(candidate.build.image)[0] == namespace]
+    return [
+        candidate for candidate in stated if all(map(_may_equal, _parts(candidate.build.image), _parts(image.value)))
+    ]
+
+
+def _parts(image: str) -> tuple[str, str]:
+    """Return the namespace with its registry, and the tag."""
+    namespace, _, name = image.partition("@")[0].removeprefix("docker.io/").rpartition("/")
+    return namespace, name.partition(":")[2] or "latest"
+
+
+def _may_equal(first: str, second: str) -> bool:
+    """Return whether two texts are equal, or the unknown part of one can be filled to give the other."""
+    for pattern, text in ((first, second), (second, first)):
+        start, *rest = _UNKNOWN.split(pattern)
+        # Compare only the text before the first unknown part and after the last. `rest` is empty without an unknown
+        # part.
+        if rest and text and text.startswith(start) and text.endswith(rest[-1]):
+            return True
+    return first == second
+
+
+def _rank(stated: DeclaredBuild, image: Scalar) -> tuple[int, bool, bool]:
+    """Prefer a near file, then an exact name, then the same folder."""
+    first, second = (os.path.dirname(os.path.abspath(file)) for file in (stated.file, image.source.file))
+    is_exact = _parts(_UNKNOWN.sub("$", stated.build.image)) == _parts(_UNKNOWN.sub("$", image.value))
+    return nearness(first, second), is_exact, first == second
+
+
+def _section(build: ImageBuild, at: Scalar) -> Table:
+    section = table_of(
+        context=at.with_value(os.path.relpath(build.context, at.source.folder)),
+        dockerfile=at.with_value(os.path.relpath(build.dockerfile, build.context)),
+        target=at.with_value(build.target),
+    )
+    pairs = (argument.partition("=") for argument in build.arguments)
+    arguments = Table((at.with_value(name.strip()), at.with_value(value)) for name, _, value in pairs)
+    section.put(at.with_value("args"), arguments)
+    return section

@@ -9,12 +9,17 @@ from collections.abc import Mapping, Sequence
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.readers.formats.allow_lists import unlisted_keys
-from momlint.readers.formats.compose.env_files import read_env
-from momlint.readers.formats.compose.interpolation import assigned, interpolate
 from momlint.readers.formats.compose.merging import merge, normalise
-from momlint.readers.formats.compose.samples import is_blank, sample_for, sample_guess
 from momlint.readers.formats.compose.sources import Sources
 from momlint.readers.formats.compose.starts import ComposeCommand
+from momlint.readers.formats.compose.variables import (
+    assigned,
+    interpolate,
+    is_blank,
+    read_env,
+    sample_for,
+    sample_guess,
+)
 from momlint.readers.formats.filesystem import exists
 from momlint.readers.formats.guesses import Guess
 from momlint.source.decoding import Text

@@ -16,9 +16,9 @@ from typing import NamedTuple
 from momlint.base.access import Access
 from momlint.base.labels import VARIANT_WORDS
 from momlint.readers.formats.compose import MAIN_NAMES
-from momlint.readers.formats.compose.env_files import read_env
 from momlint.readers.formats.compose.loading import ComposeModel
 from momlint.readers.formats.compose.sources import Sources
+from momlint.readers.formats.compose.variables import read_env
 from momlint.readers.formats.filesystem import exists
 from momlint.readers.formats.known_products import Products
 from momlint.source.values import Invalid, Scalar, Table, folder_of, join

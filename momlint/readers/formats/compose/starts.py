@@ -15,7 +15,7 @@ from momlint.base.screening import NameTest, read_if_matching
 from momlint.readers.formats.allow_lists import allow_lists
 from momlint.readers.formats.compose import MAIN_NAMES
 from momlint.readers.formats.compose.build_commands import constants, substitute
-from momlint.readers.formats.compose.build_index import command_files
+from momlint.readers.formats.compose.builds import command_files
 from momlint.readers.formats.filesystem import exists, names_in, open_source, root_of
 from momlint.source.values import Invalid, PackagingFile, Scalar, join
 
@@ -145,7 +145,7 @@ def _joined(text: str) -> str:
 
 def _replaced(line: str) -> Iterator[str]:
     """Yield the config files that a line overwrites or edits. The copy of a sample only supplies a missing file."""
-    from momlint.readers.formats.compose.build_steps import CONFIG_NAME
+    from momlint.readers.formats.compose.dockerfile import CONFIG_NAME
 
     for program, arguments in _REPLACES.findall(line):
         paths = [word for word in words_of(arguments) if not re.match(r"-|\d?>", word)]

@@ -1,11 +1,18 @@
-"""Adds the containers of ECS tasks to a project."""
+"""Adds the containers of ECS tasks to a project.
+
+Converts one container definition to a service.
+
+Finds the names that Cloud Map, Service Connect, load balancers and Route 53 give to an ECS service.
+
+Works out what a container keeps when its ECS task is replaced.
+"""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from momlint.base.access import Access
 from momlint.base.labels import reserve
@@ -13,18 +20,39 @@ from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.model.facts.choices import SharedAddress
 from momlint.readers.formats import unread
-from momlint.readers.formats.containers import MAX_REPLICAS, replica_gaps
+from momlint.readers.formats.config_services import symbolic_host
+from momlint.readers.formats.containers import MAX_REPLICAS, Container, replica_gaps
 from momlint.readers.formats.ecs import has_broker_image, mentions_broker
-from momlint.readers.formats.ecs.containers import service_of
-from momlint.readers.formats.ecs.host_names import HostName, host_names, with_attributes
 from momlint.readers.formats.ecs.resources import AwsResource, EcsResources, integer, known, tables, unlisted
-from momlint.readers.formats.ecs.storage import with_storage
+from momlint.readers.formats.filesystem import ContainerFiles, Mount, Volume, container_path
 from momlint.readers.formats.known_products import BrokerSummary, Products
 from momlint.readers.formats.model import Project, Service
+from momlint.readers.formats.resources import REFERENCE
 from momlint.source.gaps import Effect, with_effect
-from momlint.source.values import Invalid, Scalar, Table, walk
+from momlint.source.origin import Sourced
+from momlint.source.values import Invalid, Scalar, Table, Value, text_at, walk
 
 MAX_CONTAINERS = 2_000
+
+#: The lists of mappings that can change what a broker reads, and the key that identifies an entry.
+_LISTS = {"environment": "name", "secrets": "name", "mountPoints": "containerpath", "extraHosts": "hostname"}
+_UNREAD = {
+    "environmentFiles": "list the variables in `environment`",
+    "volumesFrom": "share a named volume through `mountPoints`",
+}
+
+_UNKNOWN_DOMAIN = "${domain}"
+
+#: The network file systems. A volume on an instance is lost if the next task runs on another one.
+_LASTING: Final = frozenset(("efsvolumeconfiguration", "fsxwindowsfileservervolumeconfiguration"))
+
+
+class HostName(NamedTuple):
+    """A name, which may have placeholders. If it has a `port`, it forwards that to the container port `target`."""
+
+    name: str
+    port: int | None = None
+    target: int | None = None
 
 
 class _Workload(NamedTuple):
@@ -232,3 +260,164 @@ def _unread_links(service: Service, products: Products) -> list[Problem]:
     message = phrase("container-not-read", service=service.name)
     found = unread.find("task.yaml", text, products) or unread.find("task.sh", text, products)
     return [Scalar.of(at).problem(message, problem.help) for problem in found[:1]]
+
+
+def service_of(definition: Table, name: Scalar, fill: Callable[[Scalar], Scalar], access: Access) -> Service:
+    """Return a service without host names. `fill` completes a string. Raise `Invalid` for a malformed definition."""
+
+    def words(key: str) -> list[Sourced]:
+        return [fill(word).sourced() for word in definition.scalars(key)]
+
+    volumes = {
+        path.with_value(container_path("/", path.value)): mount.string("sourcevolume")
+        for mount in tables(definition, "mountpoints")
+        if (path := mount.scalar("containerpath"))
+    }
+    image = definition.scalar("image")
+    container = Container(
+        service=name.sourced(),
+        image=fill(image).value if image else "",
+        entrypoint=words("entrypoint"),
+        command=words("command"),
+        environment={key: fill(value).sourced() for key, value in _environment(definition)},
+        paths=(),
+        opaque=[path.sourced() for path in volumes],
+    )
+    mounts = [Mount(path.value, path, unknown=phrase("on-task-volume")) for path in volumes]
+    files = ContainerFiles(mounts, definition.string("workingdirectory") or "/", access)
+    service = Service(name.value, container, files, problems=list(_gaps(definition)))
+    service.volumes = {path.value: volume for path, volume in volumes.items()}
+    service.extra_hosts = {
+        entry.string("hostname"): entry.string("ipaddress") for entry in tables(definition, "extrahosts")
+    }
+    # An unknown value of the template looks like a shell variable, and must not expand to nothing.
+    has_placeholder = any("${" in word.value for word in (*container.entrypoint, *container.command))
+    service.environment_known = not (service.problems or has_placeholder)
+    return service
+
+
+def _environment(definition: Table) -> Iterator[tuple[str, Scalar]]:
+    """Yield the name and value of each variable of a container. A secret has the unknown value ``${NAME}``."""
+    if hostname := definition.scalar("hostname"):
+        yield "HOSTNAME", hostname
+    for entry in tables(definition, "environment"):
+        if name := entry.scalar("name"):
+            yield name.value, entry.scalar("value") or name.with_value("")
+    for entry in tables(definition, "secrets"):
+        if name := entry.scalar("name"):
+            yield name.value, name.with_value(f"${{{name.value}}}")
+
+
+def _gaps(definition: Table) -> Iterator[Problem]:
+    for key, identifier in _LISTS.items():
+        if not all(isinstance(entry, Table) and known(entry, identifier) for entry in definition.entries(key.lower())):
+            message = phrase("container-list-unknown", key=key)
+            yield definition.at[key.lower()].problem(message, "pass the missing values with `--var`")
+    yield from unlisted(definition, "container", [*map(str.lower, _UNREAD)])
+    for key, help_ in _UNREAD.items():
+        if definition.get(key.lower()):
+            yield definition.at[key.lower()].problem(phrase("container-key-not-read", key=key), help_)
+
+
+def host_names(service: AwsResource, task: AwsResource, resources: EcsResources) -> Iterator[HostName]:
+    """Yield the names that lead to the tasks of a service."""
+    for registry in resources.referenced(service.properties.get("serviceregistries")):
+        yield HostName(f"{registry.properties.string('name')}.{_domain(registry.properties, resources)}")
+    for config in tables(service.properties, "serviceconnectconfiguration"):
+        if config.string("enabled").lower() != "false":
+            yield from _service_connect(config, task, resources)
+    for entry in tables(service.properties, "loadbalancers"):
+        for group in resources.referenced(entry.get("targetgrouparn")):
+            for listener in resources.referrers(group, "listener"):
+                ports = integer(listener.properties, "port"), integer(entry, "containerport")
+                for balancer in resources.referenced(listener.properties.get("loadbalancerarn")):
+                    yield from (HostName(name, *ports) for name in _balancer_names(balancer, resources))
+
+
+def with_attributes(value: Scalar, resources: EcsResources, hosts: set[str]) -> Scalar:
+    """Fill in the attributes that AWS computes. A load balancer's address stays unknown unless it is in `hosts`."""
+
+    def attribute(match: re.Match[str]) -> str:
+        resource, name = resources.find(match[1]), match[1].rpartition(".")[2]
+        if resource and name in ("dns_name", "DNSName") and _balancer_host(resource) in hosts:
+            return _balancer_host(resource)
+        if resource and name in ("repository_url", "RepositoryUri"):
+            return f"dkr.ecr.computed/{resource.properties.string('name')}"
+        if resource and name == "Name":
+            return resource.properties.string("name") or match[0]
+        return match[0]
+
+    text = REFERENCE.sub(attribute, value.value)
+    return value if text == value.value else value.with_value(text)
+
+
+def _domain(value: Value, resources: EcsResources) -> str:
+    domains = (resource for resource in resources.referenced(value) if resource.kind in ("namespace", "zone"))
+    return next((resource.properties.string("name").rstrip(".") for resource in domains), "") or _UNKNOWN_DOMAIN
+
+
+def _service_connect(config: Table, task: AwsResource, resources: EcsResources) -> Iterator[HostName]:
+    """Yield a host name for each client alias of Service Connect, with the alias's port and the container's port."""
+    domain = known(config, "namespace")
+    if not domain or domain.startswith("arn:"):
+        domain = _domain(config.get("namespace"), resources)
+    mappings = (
+        mapping
+        for container in tables(task.properties, "containerdefinitions")
+        for mapping in tables(container, "portmappings")
+    )
+    targets = {mapping.string("name"): integer(mapping, "containerport") for mapping in mappings}
+    for entry in tables(config, "services"):
+        port_name = entry.string("portname")
+        default = f"{entry.string('discoveryname') or port_name}.{domain}"
+        for alias in tables(entry, "clientaliases"):
+            yield HostName(alias.string("dnsname") or default, integer(alias, "port"), targets.get(port_name))
+
+
+def _balancer_host(balancer: AwsResource) -> str:
+    return symbolic_host(f"{balancer.name.value}-elb")
+
+
+def _balancer_names(balancer: AwsResource, resources: EcsResources) -> Iterator[str]:
+    yield _balancer_host(balancer)
+    for owner in resources.referrers(balancer, "record"):
+        for record in tables(owner.properties, "recordsets") or [owner.properties]:
+            if balancer in resources.referenced(record):
+                name, zone = record.string("name").rstrip("."), _domain(record.get("zoneid"), resources)
+                # Terraform appends the zone to a relative name.
+                is_whole = "." in name if zone == _UNKNOWN_DOMAIN else name.endswith(zone)
+                yield name if is_whole else f"{name}.{zone}".lstrip(".")
+
+
+def with_storage(container: Container, definition: Table, task: Table) -> Container:
+    """Add the volumes and the host name of a container definition to its container. May raise `Invalid`."""
+    is_named_by_task = text_at(task, "networkmode") in ("", "bridge", "awsvpc")
+    has_stable_host_name: bool | None = None
+    if definition.string("hostname"):
+        has_stable_host_name = True
+    elif is_named_by_task:
+        has_stable_host_name = False
+    container = container._replace(
+        platform="ecs", working_dir=definition.string("workingdirectory"), has_stable_host_name=has_stable_host_name
+    )
+    mounts = definition.entries("mountpoints")
+    if "volumesfrom" in definition or any(isinstance(mount, Scalar) for mount in mounts):
+        return container
+    declared = {text_at(volume, "name"): volume for volume in tables(task, "volumes")}
+    volumes = [
+        _volume(path, mount, declared.get(mount.string("sourcevolume")))
+        for mount in tables(definition, "mountpoints")
+        if (path := mount.scalar("containerpath"))
+    ]
+    return container._replace(volumes=volumes)
+
+
+def _volume(path: Scalar, mount: Table, declared: Table | None) -> Volume:
+    target = container_path("/", path.value)
+    if text_at(mount, "readonly").lower() == "true":
+        return Volume(target, path, is_lasting=False, is_read_only=True)
+    if declared is None:
+        return Volume(target, path, is_lasting=None)
+    if not _LASTING.isdisjoint(declared):
+        return Volume(target, path, is_lasting=True, name=mount.string("sourcevolume"))
+    return Volume(target, path, False if declared.keys() == {"name"} else None)

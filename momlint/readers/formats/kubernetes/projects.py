@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from momlint.base.access import Access, Refused
 from momlint.base.phrasing import phrase
-from momlint.readers.formats.compose.build_index import module_files
+from momlint.readers.formats.compose.builds import module_files
 from momlint.readers.formats.filesystem import root_of
 from momlint.readers.formats.known_products import Products
 from momlint.readers.formats.kubernetes import KUSTOMIZATIONS, WORKLOADS

@@ -11,7 +11,7 @@ from dataclasses import replace
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
-from momlint.readers.formats.scripts.shell.parameters import ARGUMENT
+from momlint.readers.formats.scripts.shell.expansion import ARGUMENT
 from momlint.readers.formats.scripts.shell.state import BranchGuard, ProgramCall
 from momlint.readers.formats.scripts.shell.strings import Str, visible
 from momlint.readers.formats.setups import Setup

@@ -1,4 +1,7 @@
-"""Finds the brokers that a script starts on the user's machine, directly or with ``docker run``."""
+"""Finds the brokers that a script starts on the user's machine, directly or with ``docker run``.
+
+Works out what a container of ``docker run`` keeps when it is recreated.
+"""
 
 from __future__ import annotations
 
@@ -12,20 +15,28 @@ from typing import NamedTuple
 from momlint.base.labels import reserve
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
-from momlint.readers.formats.compose.layering import add_image
+from momlint.readers.formats.compose.images import add_image
 from momlint.readers.formats.containers import Container, on_host
-from momlint.readers.formats.filesystem import ContainerFiles, ContainerPaths, Mount, below, host_mount
+from momlint.readers.formats.filesystem import (
+    ContainerFiles,
+    ContainerPaths,
+    Mount,
+    Volume,
+    below,
+    container_path,
+    host_mount,
+    is_host_name_stable,
+    is_host_path_lasting,
+)
 from momlint.readers.formats.known_products import Products
 from momlint.readers.formats.model import Project, Service
 from momlint.readers.formats.scripts.certainty import open_guards
-from momlint.readers.formats.scripts.overlay import moved, overlay
-from momlint.readers.formats.scripts.shell.disk import Disk
+from momlint.readers.formats.scripts.runs import moved, overlay
+from momlint.readers.formats.scripts.shell.expansion import ARGUMENT
 from momlint.readers.formats.scripts.shell.options import CommandOptions
-from momlint.readers.formats.scripts.shell.parameters import ARGUMENT
-from momlint.readers.formats.scripts.shell.state import ProgramCall
+from momlint.readers.formats.scripts.shell.state import Disk, ProgramCall
 from momlint.readers.formats.scripts.shell.strings import Str
 from momlint.readers.formats.scripts.shell.wrappers import docker_command
-from momlint.readers.formats.scripts.storage import keeps_host_name, volumes_of
 from momlint.readers.formats.unread_workloads import RUN_SWITCHES
 from momlint.source.origin import Sourced
 
@@ -275,3 +286,47 @@ def _connect(service: Service, options: CommandOptions, folder: str, host: str) 
     links = (option.text.lower().partition(":") for option in options.all("link"))
     added = (option.text.lower().replace("=", ":").partition(":") for option in options.all("add-host"))
     service.extra_hosts = {alias: name for name, _, alias in links if alias} | {name: to for name, _, to in added}
+
+
+def volumes_of(options: CommandOptions) -> list[Volume] | None:
+    """Return the volumes of a container, or None if it takes some from another container."""
+    return None if options.get("volumes-from") else [*_container_mounts(options)]
+
+
+def keeps_host_name(options: CommandOptions) -> bool | None:
+    """Return whether a recreated container has the same host name."""
+    host_name, network = options.text("h hostname"), options.text("network net")
+    if not host_name and "host" in (network, options.text("uts")):
+        return True
+    if not host_name and (options.get("pod") or network.startswith(("container:", "$"))):
+        return None
+    return is_host_name_stable(host_name)
+
+
+def _container_mounts(options: CommandOptions) -> Iterator[Volume]:
+    """Yield the mounts of ``--volume``, ``--mount`` and ``--tmpfs``. An anonymous volume or a tmpfs has no source."""
+    for option in options.all("v volume"):
+        source, *rest = option.text.split(":")
+        if rest:
+            yield _volume(option, source, rest[0], is_read_only="ro" in "".join(rest[1:]).split(","))
+        else:
+            yield _volume(option, "", source, is_read_only=False)
+    for option in options.all("mount"):
+        fields = {key: value for key, _, value in (field.partition("=") for field in option.text.split(","))}
+        source = fields.get("source") or fields.get("src", "")
+        target = fields.get("target") or fields.get("dst") or fields.get("destination") or option.text
+        is_read_only = any(fields.get(key, "false") not in ("false", "0") for key in ("readonly", "ro"))
+        yield _volume(option, source, target, is_read_only=is_read_only)
+    for option in options.all("tmpfs"):
+        yield _volume(option, "", option.text.partition(":")[0], is_read_only=False)
+
+
+def _volume(option: Str, source: str, target: str, *, is_read_only: bool) -> Volume:
+    path, at = container_path("/", target), option.scalar()
+    if is_read_only:
+        return Volume(path, at, is_lasting=False, is_read_only=True)
+    if not source:
+        # A variable may hold both the source and the target.
+        return Volume(path, at, None if "$" in target else False)
+    name = source if re.fullmatch(r"\w[\w.-]*", source) else ""
+    return Volume(path, at, is_host_path_lasting(source), name, source=name and f"volume {name}/")

@@ -3,12 +3,19 @@
 The project holds the brokers that the script launches, and its set-ups. A script that defines no links may still
 describe stores, such as queues or streams. A Makefile or CI job that starts the script with other values adds a
 variant.
+
+Reads a script as the start command of the broker's image that a Dockerfile beside or above it builds.
+
+Nothing in the repository starts such a container, so its environment is unknown.
+
+Finds the values with which Makefiles, CI jobs, playbooks and distant scripts start a script.
 """
 
 from __future__ import annotations
 
 import contextlib
 import os
+import posixpath
 import re
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
@@ -22,12 +29,19 @@ from momlint.base.screening import NameTest, read_if_matching
 from momlint.base.tracing import reusable
 from momlint.findings import Problem
 from momlint.readers.formats import unread
-from momlint.readers.formats.filesystem import names_in
+from momlint.readers.formats.callers import files_matching
+from momlint.readers.formats.compose.build_commands import constants, substitute
+from momlint.readers.formats.compose.dockerfile import is_dockerfile
+from momlint.readers.formats.compose.images import BuiltImage, add_built_image, build_image
+from momlint.readers.formats.compose.sources import Sources
+from momlint.readers.formats.compose.starts import assigned_in, exported_by, words_of
+from momlint.readers.formats.containers import Container
+from momlint.readers.formats.filesystem import ContainerFiles, listing, names_in, open_source
 from momlint.readers.formats.known_products import Products
-from momlint.readers.formats.model import Project
+from momlint.readers.formats.model import Project, Service
+from momlint.readers.formats.printed import without_printed
 from momlint.readers.formats.scripts import SUFFIXES, api_calls, concerns_brokers, detect, writes_links
 from momlint.readers.formats.scripts.certainty import for_one_machine, open_guards, shared_subcommand, undecided
-from momlint.readers.formats.scripts.entry_points import image_project
 from momlint.readers.formats.scripts.launches import BrokerLaunch, launches, other_containers
 from momlint.readers.formats.scripts.leftovers import (
     is_copied_config,
@@ -36,19 +50,23 @@ from momlint.readers.formats.scripts.leftovers import (
     written_compose_files,
 )
 from momlint.readers.formats.scripts.runs import ScriptRun, record_inputs, repository_disk, run_command, unfinished
+from momlint.readers.formats.scripts.shell.expansion import ARGUMENT
 from momlint.readers.formats.scripts.shell.instances import created_config
-from momlint.readers.formats.scripts.shell.parameters import ARGUMENT
 from momlint.readers.formats.scripts.shell.state import ProgramCall, ShellState, Variable
 from momlint.readers.formats.scripts.shell.strings import MAX_CHARACTERS, Str
-from momlint.readers.formats.scripts.starts import starts_of
 from momlint.readers.formats.setups import Setup
 from momlint.source.decoding import Text, decode
-from momlint.source.values import Invalid, PackagingFile, Scalar, folder_of, join
+from momlint.source.values import Invalid, PackagingFile, Scalar, Table, folder_of, join, table_of
 
 #: The number of other starts that are checked for one script.
 _MAX_STARTS = 16
 _SET_VARIABLE = "set the script's variable with `--var NAME=VALUE`, or its first argument with `--var ARG1=VALUE`"
 _IS_RUNNING = re.compile(r"(?:docker|podman) (?:container )?(?:ps|inspect|ls|start)|pgrep")
+
+#: The text before a command: a key such as ``run:``, then variables and a shell.
+_PREFIX = re.compile(
+    r"""[\s@-]*+(?:"?[\w.-]+"?: +|ExecStart=|sh +)?["']?(?:\w+=\S* +)*(?:\S*\b(?:ba)?sh +(?:-\w+ +)*)?"""
+)
 
 
 def read(files: Sequence[str], access: Access, variables: Mapping[str, str], products: Products) -> list[Project]:
@@ -263,3 +281,66 @@ def _add_services(project: Project, started: Sequence[BrokerLaunch]) -> None:
 @NameTest
 def _is_script(name: str) -> bool:
     return name.endswith(SUFFIXES)
+
+
+def image_project(script: str, access: Access, products: Products) -> Project | None:
+    """Return the container whose command is a script, if exactly one Dockerfile builds it."""
+    at = Scalar("", open_source(script, access))
+    projects = []
+    for context, dockerfile in _dockerfiles(script, access):
+        sources = Sources(access, products)
+        section = table_of(context=at.with_value(context), dockerfile=at.with_value(dockerfile))
+        image = build_image(Table([(at.with_value("build"), section)]), sources, {})
+        if image.problems or not products.distributions.of_image(image.base):
+            continue
+        name = at.with_value(os.path.basename(os.path.abspath(join(folder_of(script), context))))
+        container = Container(
+            service=name.sourced(), image=image.base, entrypoint=(), command=(), environment={}, paths=(), opaque=()
+        )
+        empty = ContainerFiles([], "/", access)
+        service = Service(name.value, container, empty, environment_known=False, unmanaged=True)
+        project = Project(script, services=[service], texts={script: at.source.text, **sources.texts})
+        if _runs(image, add_built_image(project, service, empty, image), script):
+            projects.append(project)
+    return projects[0] if len(projects) == 1 else None
+
+
+def _dockerfiles(script: str, access: Access) -> Iterator[tuple[str, str]]:
+    """Yield the folder, relative to a script, and the name of each Dockerfile that may copy the script."""
+    for context in (os.curdir, os.pardir):
+        folder = join(folder_of(script), context)
+        if access.has(folder):
+            yield from ((context, name) for name in listing(folder)[1] if is_dockerfile(name))
+
+
+def _runs(image: BuiltImage, files: ContainerFiles, script: str) -> bool:
+    """Return whether the command of an image names its copy of a script."""
+    words = [word for argument in (*image.entrypoint, *image.command) for word in argument.value.split()]
+    paths = (posixpath.join(folder, word) for word in words for folder in (image.working_dir, "/usr/local/bin"))
+    copies = filter(None, map(files.find, map(posixpath.normpath, paths)))
+    return any(os.path.abspath(file) == os.path.abspath(script) for _, file in copies)
+
+
+def starts_of(file: str, text: str, access: Access) -> Iterator[tuple[str, dict[str, str]]]:
+    """Yield each file that starts a script, with the arguments and the variables that it passes."""
+    name, used = re.escape(os.path.basename(file)), set(re.findall(r"\w+", text))
+    for caller, code in files_matching(name, file, access).items():
+        if join("", caller) == join("", file):
+            continue
+        variables = constants(code)
+        folders = [join(folder_of(caller), up) for up in ("", "..", "../..")]
+        for command in re.split(r"&&|[;|\n]", re.sub(r"\\\r?\n", " ", without_printed(caller, code))):
+            line = substitute(command[:2000], variables) if re.search(name, command) else ""
+            match = re.search(rf"""(?<![^\s"'@=])((?:[^\s"'@=]*/)?{name})(?![^\s"'])((?:(?! #| \d?[<>]).)*)""", line)
+            if match is None or not _PREFIX.fullmatch(line[: match.start()]):
+                continue
+            path = re.sub(r"^\$\{\w+\}/", "", match[1])
+            if all(join(folder, path) != join("", file) for folder in folders):
+                continue
+            values = exported_by(caller, code, variables) | assigned_in(line[: match.start()])
+            passed = {
+                key: f"${{{key}}}" if re.search(r"\$|\{\{", values[key]) else values[key] for key in used & {*values}
+            }
+            passed |= {f"{ARGUMENT}{number}": word for number, word in enumerate(words_of(match[2].rstrip(", ")), 1)}
+            if passed:
+                yield caller, passed

@@ -2,6 +2,12 @@
 
 The files that these steps write become the service's files, and their API calls become the project's set-ups.
 `momlint.readers.formats.scripts.containers` calls this module.
+
+Tracks what the init containers of one service leave in its volumes, and what momlint cannot see of that.
+
+Reduces the calls of a container's start script to the command that starts its broker.
+
+The product's reader then sees a plain command such as ``mosquitto -c FILE``. The other calls become its `steps`.
 """
 
 from __future__ import annotations
@@ -9,7 +15,7 @@ from __future__ import annotations
 import posixpath
 import re
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import zip_longest
 
 from momlint.base.loading import load
@@ -17,18 +23,16 @@ from momlint.findings import Problem
 from momlint.readers.formats import unread
 from momlint.readers.formats.compose.dockerfile import is_dockerfile
 from momlint.readers.formats.containers import is_harmless
-from momlint.readers.formats.filesystem import ContainerFiles
+from momlint.readers.formats.filesystem import ContainerFiles, below
 from momlint.readers.formats.known_products import Products
 from momlint.readers.formats.model import Project, Service
 from momlint.readers.formats.scripts import api_calls, concerns_brokers
-from momlint.readers.formats.scripts.init_containers import SharedVolumes
+from momlint.readers.formats.scripts.certainty import open_guards, undecided
 from momlint.readers.formats.scripts.leftovers import is_copied_config, unread_calls, unread_files
-from momlint.readers.formats.scripts.overlay import overlay
-from momlint.readers.formats.scripts.reduction import broker_starts, reduce_command, words_of
-from momlint.readers.formats.scripts.runs import ScriptRun, record_inputs, run_command, unfinished
-from momlint.readers.formats.scripts.shell.disk import ABRIDGED, Disk
+from momlint.readers.formats.scripts.runs import ScriptRun, moved, overlay, record_inputs, run_command, unfinished
 from momlint.readers.formats.scripts.shell.instances import created_config
-from momlint.readers.formats.scripts.shell.state import ProgramCall, ShellState, Variable
+from momlint.readers.formats.scripts.shell.programs import changed_paths
+from momlint.readers.formats.scripts.shell.state import ABRIDGED, Disk, ProgramCall, ShellState, Variable
 from momlint.readers.formats.scripts.shell.strings import MARKER, UNSET, Str, with_unknowns
 from momlint.source.origin import Sourced
 from momlint.source.values import Scalar
@@ -275,3 +279,124 @@ def _written(service: Service, run: ScriptRun, state: ShellState) -> _Files:
         if (content := files.get(path)) and is_main and (is_custom or run.shell.disk.is_opaque(path)):
             files[path] = content.doubted(run.shell.writers[path])
     return files
+
+
+class SharedVolumes:
+    """The volumes of a service and its init containers. A *volume path* has the form ``/VOLUME/PATH``."""
+
+    def __init__(self, service: Service) -> None:
+        self._service = service
+        self._files: dict[str, Str | None] = {}
+        #: The volume paths of the files and folders that may have changed in an unknown way.
+        self._unread: set[str] = set()
+
+    def add(self, init: Service, run: ScriptRun, written: Mapping[str, Str | None]) -> None:
+        """Record the effects of one init container."""
+        unread = [*_unread_paths(init, run, written)]
+        for path, volume in init.volumes.items():
+            self._files |= moved(written, path, f"/{volume}")
+            self._unread.update(_seen_at(unread, path, f"/{volume}"))
+
+    def files_of(self, member: Service) -> dict[str, Str | None]:
+        """Return the written files by their path in one container."""
+        parts = (moved(self._files, f"/{volume}", path) for path, volume in member.volumes.items())
+        return {path: content for part in parts for path, content in part.items()}
+
+    def listed_folders(self, init: Service) -> list[str]:
+        """Return the mount paths at which an init container finds only the written files."""
+        return [
+            path
+            for path, volume in init.volumes.items()
+            if volume.partition("/")[0] in self._service.empty_volumes
+            and not any(_seen_at(self._unread, f"/{volume}", path))
+        ]
+
+    def show_all_settings(self, products: Products) -> bool:
+        """Return whether the unknown changes lie only in folders from which the service's image reads no setting."""
+        service = self._service
+        unread = [seen for path, name in service.volumes.items() for seen in _seen_at(self._unread, f"/{name}", path)]
+        for image, folders in products.images.inert_folders.items():
+            if re.search(image, service.container.repository):
+                return all(re.match(f"(?:{folders})(?:/|$)", path) for path in unread)
+        return False
+
+
+def _seen_at(paths: Iterable[str], source: str, target: str) -> Iterator[str]:
+    """Yield the part of each file or folder that appears where `source` is mounted at `target`."""
+    for path in paths:
+        if below(source, path) is not None:
+            yield target
+        elif rest := below(path, source):
+            yield f"{target}/{rest}"
+
+
+def _unread_paths(init: Service, run: ScriptRun, written: Mapping[str, Str | None]) -> Iterator[str]:
+    """Yield the paths that an init container may change in an unknown way."""
+    has_unknown_target = any(MARKER.search(path) or "*" in path for path in written)
+    # Without a `command`, the image's own entrypoint runs.
+    if run.problem or run.status is False or has_unknown_target or not init.container.entrypoint:
+        yield "/"
+    yield from run.shell.conditional_files
+    yield from (path for path, content in written.items() if content and content.doubt)
+    for call in run.shell.calls:
+        yield from changed_paths(call)
+
+
+def reduce_command(service: Service, run: ScriptRun, done: set[int]) -> ShellState:
+    """Replace a service's command with its main call, and return the state in which that call runs.
+
+    The calls whose ids are `done` have become set-ups, so they keep only their program.
+    """
+    container, starts = service.container, broker_starts(run)
+    calls = [call for call in run.shell.calls if not any(call.state.target)]
+    is_unreached = not starts and (run.problem or run.shell.abort or _runs_default(run))
+    if is_unreached or not calls:
+        # If the entrypoint is unknown, the image and the mounted files identify the broker.
+        program = container.service._replace(value="entrypoint" if is_unreached else ":")
+        service.container = container._replace(entrypoint=(), command=[program])
+        return run.shell.state
+    # The main call is the last broker start. Without one, it is the last call that may matter.
+    main = (starts or [call for call in calls if not is_harmless(call.program)] or calls)[-1]
+    if len({_effect(start, run.shell.products) for start in starts}) > 1 and (guards := open_guards(main)):
+        service.problems = [*service.problems, undecided(main, guards[0])]
+        # The shortest start has the fewest links.
+        main = min(starts, key=lambda start: len(repr(_effect(start, run.shell.products))))
+        calls = [call for call in calls if call is main or not any(call is start for start in starts)]
+    main_last = sorted(calls, key=lambda call: call is main)
+    *steps, command = (words_of(call)[:1] if id(call) in done else words_of(call) for call in main_last)
+    environment = {**container.environment, **_exported(run, main)}
+    service.container = container._replace(
+        entrypoint=(), command=command, steps=[*container.steps, *steps], environment=environment
+    )
+    return main.state if starts else main.state._replace(files=run.shell.state.files)
+
+
+def _exported(run: ScriptRun, call: ProgramCall) -> dict[str, Sourced]:
+    """Return the environment variables that the script has set for a call."""
+    before = {name: value.value for name, value in run.start.environment().items()}
+    after = call.state.environment()
+    return {name: value.scalar().sourced() for name, value in after.items() if before.get(name) != value.value}
+
+
+def words_of(call: ProgramCall) -> list[Sourced]:
+    """Convert the words of a call for the product readers."""
+    return [word.scalar().sourced() for word in call.words]
+
+
+def broker_starts(run: ScriptRun) -> list[ProgramCall]:
+    """Return the calls that start a broker in the container itself."""
+    local = (call for call in run.shell.calls if not any(call.state.target))
+    return [call for call in local if run.shell.products.starts_broker([word.value for word in call.words])]
+
+
+def _effect(call: ProgramCall, products: Products) -> object:
+    """Return what distinguishes one way to start a broker from another."""
+    words = tuple(word.value for word in call.words[1:] if word.value not in ("-detached", "-d", "-v", "-D", "-DV"))
+    return words, tuple(
+        content and content.value for path, content in call.state.files.items() if products.may_be_config(path)
+    )
+
+
+def _runs_default(run: ScriptRun) -> bool:
+    """Return whether an entrypoint runs its arguments, but momlint knows none."""
+    return run.word_count <= 2 and any(re.search(r'exec .*"\$\{?@', script.value) for script in run.shell.scripts[:1])

@@ -16,8 +16,7 @@ from momlint.readers.formats.filesystem import open_source
 from momlint.readers.formats.known_products import Products
 from momlint.readers.formats.model import Project
 from momlint.readers.formats.serverless import EVENT_NAMES, LINK_WORDS, PROGRAMS
-from momlint.readers.formats.serverless.gaps import PACKAGE_HELP
-from momlint.readers.formats.serverless.templates import ServerlessService
+from momlint.readers.formats.serverless.templates import PACKAGE_HELP, ServerlessService
 from momlint.readers.formats.serverless.variables import ServiceVariables, symbol_name
 from momlint.readers.formats.unread import leftovers
 from momlint.source.gaps import Effect, gap

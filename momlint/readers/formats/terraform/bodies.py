@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Iterable
 from typing import Any
 
-from momlint.readers.formats.terraform.blocks import HclBlock
 from momlint.readers.formats.terraform.choices import collection, entries_of
 from momlint.readers.formats.terraform.evaluation import ExpressionScope
+from momlint.readers.formats.terraform.parsing import HclBlock
 from momlint.readers.formats.terraform.values import EvaluationFailure, GuardedEntry, Lazy, NotKnown, Unknown
 from momlint.source.values import Scalar
 

@@ -15,10 +15,15 @@ from itertools import islice
 from momlint.base.drives import is_within
 from momlint.readers.formats.terraform.declarations import Declarations
 from momlint.readers.formats.terraform.evaluation import RootEvaluation
-from momlint.readers.formats.terraform.invocations import MAX_ENVIRONMENTS, Invocations, invocations
 from momlint.readers.formats.terraform.terragrunt import units_of
 from momlint.readers.formats.terraform.values import Unknown
-from momlint.readers.formats.terraform.variables import ModuleEnvironment, names_in
+from momlint.readers.formats.terraform.variables import (
+    MAX_ENVIRONMENTS,
+    Invocations,
+    ModuleEnvironment,
+    invocations,
+    names_in,
+)
 from momlint.source.values import folder_of
 
 _AUTOMATIC = re.compile(r"(?:terraform|.*\.auto)\.tfvars(?:\.json)?")

@@ -5,16 +5,35 @@
 A *choice* is a value with one alternative for each guard (see `momlint.readers.formats.terraform.choices`). If an
 operand is a choice, the evaluator tries each *case*: it evaluates the expression again under the guard of each
 alternative. A scope's *premise* is the guard that it assumes.
+
+Evaluates ``for`` expressions, also over collections that are only partly known.
+
+Such a collection has *entries*, each of which exists under a guard. A *sample* is an entry that stands
+for an unknown number of elements. See `momlint.readers.formats.terraform.choices`.
+
+Evaluates attributes, indices and splats, as in ``aws_instance.broker[*].private_ip``.
+
+An unknown collection may still have *entries*, each of which exists under a condition. See
+`momlint.readers.formats.terraform.choices`.
+
+The assumptions under which a Terraform expression is evaluated, and the evaluator's interface.
+
+Inside ``count = var.on ? 1 : 0``, for example, a resource's arguments are evaluated under the premise that ``var.on``
+is true. Loops and traversals use `ExpressionEvaluator`, so that they need not import the evaluator.
+
+Marks the string literals of a Terraform module that end up in a credential, so that reports mask them.
+
+A password may be computed from several strings. The literals of each such part are marked too.
 """
 
 from __future__ import annotations
 
 import os
 import re
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
-from typing import Any
+from typing import Any, NamedTuple, Protocol, Self
 
 from momlint.base.phrasing import phrase
 from momlint.readers.formats.allow_lists import allow_lists
@@ -27,6 +46,8 @@ from momlint.readers.formats.terraform.choices import (
     cases_in,
     choice,
     collection,
+    element_at,
+    entries_of,
     guard_of,
     listed,
     name_in,
@@ -34,18 +55,13 @@ from momlint.readers.formats.terraform.choices import (
     selected,
     truth,
 )
-from momlint.readers.formats.terraform.conversion import CONVERSION, unified
-from momlint.readers.formats.terraform.credentials import EvaluatedStrings
-from momlint.readers.formats.terraform.expressions import parse_template
-from momlint.readers.formats.terraform.files import ModuleFiles
+from momlint.readers.formats.terraform.declarations import ModuleFiles
 from momlint.readers.formats.terraform.functions import FUNCTIONS, OPERATORS
-from momlint.readers.formats.terraform.loops import Loop, evaluate_loop, iterations
-from momlint.readers.formats.terraform.partial_functions import PARTIAL_FUNCTIONS
-from momlint.readers.formats.terraform.premises import Premise
+from momlint.readers.formats.terraform.parsing import Expression, parse_template
+from momlint.readers.formats.terraform.partial_functions import PARTIAL_FUNCTIONS, matching
 from momlint.readers.formats.terraform.text_functions import TEXT_FUNCTIONS
-from momlint.readers.formats.terraform.traversals import follow
-from momlint.readers.formats.terraform.tree import Expression
 from momlint.readers.formats.terraform.values import (
+    CONVERSION,
     EvaluationBudget,
     EvaluationFailure,
     GuardedEntry,
@@ -57,13 +73,18 @@ from momlint.readers.formats.terraform.values import (
     Tuple,
     Unknown,
     boolean,
+    entries,
     is_known,
     known,
     mapping,
+    present,
     sequence,
     string,
     text,
+    unified,
+    whole,
 )
+from momlint.source.credentials import MIN_VALUE, mark, mark_value, mark_written, passwords
 from momlint.source.decoding import Text
 from momlint.source.values import Invalid, PackagingFile, Scalar
 
@@ -71,6 +92,41 @@ from momlint.source.values import Invalid, PackagingFile, Scalar
 _ARGUMENT_ERRORS = (TypeError, ValueError, LookupError, ArithmeticError, StopIteration)
 #: The limit of one root module for `EvaluationBudget.case_steps`.
 _MAX_CASE_STEPS = 300_000
+
+#: A quoted string on one line, such as ``"a\"b"``. Group 1 is the text between the quotes.
+_LITERAL = re.compile(r'"((?:[^"\\\n]|\\.)*+)"')
+#: Longer strings are documents, and not parts of a password.
+_MAX_PART = 200
+
+
+class EvaluatedStrings:
+    """The strings that one root module has evaluated, with their expressions."""
+
+    def __init__(self) -> None:
+        self._expressions: dict[str, set[Scalar]] = {}
+        self._traced: set[str] = set()
+
+    def add(self, value: str, at: Scalar, texts: Iterable[Text]) -> None:
+        """Record the value of the expression `at`, and mark its credentials in the module's `texts`."""
+        if MIN_VALUE <= len(value) <= _MAX_PART:
+            self._expressions.setdefault(str(value), set()).add(at)
+            if any(value in secret for secret in self._traced):
+                _mark_literals(at)
+        secrets = {value[start:end] for start, end in passwords(value)}
+        elsewhere = {secret for secret in secrets if not mark_written(secret, at.source.text, at.start, at.end)}
+        sources = {at.source.text, *texts} if elsewhere else set()
+        for secret in elsewhere:
+            mark_value(secret, sources)
+            if secret not in self._traced and not any(secret in text.text for text in sources):
+                self._traced.add(secret)
+                self._mark_parts(secret, sources)
+
+    def _mark_parts(self, secret: str, sources: Iterable[Text]) -> None:
+        """Mark the literals in each expression whose value is a part of a computed credential."""
+        for part in filter(secret.__contains__, self._expressions):
+            mark_value(part, sources)
+            for at in self._expressions[part]:
+                _mark_literals(at)
 
 
 @dataclass
@@ -106,6 +162,18 @@ class RootEvaluation:
 def reference_name(address: str) -> str:
     """Return the name under which a reference appears in placeholders and in ``--var``."""
     return re.sub(r"[^\w.-]+", "_", address)[:150]
+
+
+class Premise(NamedTuple):
+    """What a scope assumes. `name` is the unknown value that decides whether its instance exists, or is empty."""
+
+    guard: Guard = True
+    name: str = ""
+    is_sample: bool = False
+    #: The product of the numbers of cases of the expressions around the current one.
+    cases: int = 1
+    #: The number of ``for`` expressions over samples around the current one.
+    loops: int = 0
 
 
 _NO_PREMISE = Premise()
@@ -343,7 +411,7 @@ class ExpressionScope:
         return evaluate_loop(self, Loop(*parts))
 
     def _traversal(self, _at: Scalar, base: Expression, steps: Sequence[Expression | str]) -> Any:
-        return follow(self, self.evaluate(base), steps)
+        return follow_traversal(self, self.evaluate(base), steps)
 
     def _call(self, at: Scalar, name: str, operands: Sequence[Expression], expands: bool) -> Any:
         """Evaluate a function call. `expands` means that the last argument is a list followed by ``...``.
@@ -449,3 +517,177 @@ def _partly(name: str, function: Callable[..., Any], arguments: Sequence[Any]) -
         if name not in PARTIAL_FUNCTIONS or not missing.is_operand:
             raise
         return PARTIAL_FUNCTIONS[name](missing.name, *arguments)
+
+
+class Loop(NamedTuple):
+    """A ``for`` expression. `results` holds the value, or the key and the value."""
+
+    names: Sequence[str]
+    source: Expression
+    results: Sequence[Expression]
+    conditions: Sequence[Expression]
+    groups: bool
+
+
+def iterations(scope: ExpressionEvaluator, names: Sequence[str], items: Any) -> Iterator[ExpressionEvaluator]:
+    """Yield a scope for each element of a known collection."""
+    return (_bound(scope, names, key, value) for key, value in entries(items))
+
+
+def evaluate_loop(scope: ExpressionEvaluator, loop: Loop) -> Any:
+    """Return the result. If the collection, a condition or a key is unknown, it has the possible entries."""
+    items = scope.evaluate(loop.source)
+    if isinstance(items, Unknown):
+        return _partial(scope, loop, items, items.name)
+    try:
+        return _known(scope, loop, items)
+    except NotKnown as missing:
+        if not missing.is_operand:
+            raise
+        return _partial(scope, loop, items, missing.name)
+
+
+def _bound(scope: ExpressionEvaluator, names: Sequence[str], key: Any, value: Any) -> ExpressionEvaluator:
+    return scope.with_names(dict(zip(names, (key, value)[-len(names) :], strict=True)))
+
+
+def _known(outer: ExpressionEvaluator, loop: Loop, items: Any) -> Any:
+    """Evaluate a ``for`` expression over a known collection. It gives a tuple, or an object if it has keys."""
+    scopes = [*iterations(outer, loop.names, items)]
+    if not scopes:
+        for condition in loop.conditions:  # Terraform reports its errors even without an element.
+            outer.with_names({name: Unknown(name) for name in loop.names}).evaluate(condition)
+    rows = [
+        [scope.evaluate(result) for result in loop.results]
+        for scope in scopes
+        if all(boolean(scope.evaluate(condition)) for condition in loop.conditions)
+    ]
+    if len(loop.results) == 1:
+        return Tuple(row[0] for row in rows)
+    table: dict[str, list[Any]] = {}
+    for key, value in rows:
+        table.setdefault(string(key), Tuple()).append(value)
+    if not loop.groups and len(table) < len(rows):
+        raise EvaluationFailure(phrase("repeated-key"))
+    return Object(table if loop.groups else {key: values[0] for key, values in table.items()})
+
+
+def _partial(scope: ExpressionEvaluator, loop: Loop, items: Any, unknown: str) -> Any:
+    """Evaluate a loop that depends on the value `unknown`."""
+    if loop.groups or (isinstance(items, Unknown) and items.alternatives):
+        raise NotKnown(unknown, is_operand=True, operand=items)
+    try:
+        results = [
+            *filter(None, (_entry(scope, loop, entry, unknown) for entry in entries_of(items, scope.premise.loops)))
+        ]
+    except EvaluationFailure as failure:
+        raise NotKnown(unknown, operand=items) from failure
+    if len(loop.results) > 1:
+        return collection(unknown, Object, results)
+    is_ordered = not isinstance(items, Unknown) or items.shape in (list, Tuple)
+    has_positions = not loop.conditions and (is_ordered or not items.entries)
+    if not has_positions:
+        results = [entry._replace(key=None) for entry in results]
+    return collection(unknown, Tuple if is_ordered else None, results)
+
+
+def _entry(outer: ExpressionEvaluator, loop: Loop, entry: GuardedEntry, unknown: str) -> GuardedEntry | None:
+    """Return the result for one entry, or None if the conditions exclude it."""
+    scope = _bound(outer, loop.names, Unknown(unknown) if entry.key is None else entry.key, entry.value)
+    scope, guard = scope.assuming(entry.guard, loops=outer.premise.loops + int(entry.is_sample)), entry.guard
+    for condition in loop.conditions:
+        if is_possible(guard, outer.premise.guard):
+            guard = both(guard, guard_of(scope.evaluate(condition)))
+    if not is_possible(guard, outer.premise.guard):
+        # If only the premise excludes a sample, the collection may still have other elements.
+        is_open = entry.is_sample and guard is not False
+        return GuardedEntry(guard, Unknown(unknown), Unknown(unknown), is_sample=True) if is_open else None
+    *keys, value = map(scope.assuming(guard).evaluate, loop.results)
+    key = keys[0] if keys else entry.key
+    if keys and is_known(key):
+        key = string(key)
+    return entry._replace(guard=guard, key=key, value=value)
+
+
+def follow_traversal(scope: ExpressionEvaluator, value: Any, steps: Sequence[Expression | str]) -> Any:
+    """Apply keys to a value. A string among the `steps` is a splat."""
+    for index, step in enumerate(steps):
+        if isinstance(value, Unknown):
+            value = selected(value, scope.premise.guard)
+        if isinstance(step, str):
+            return _splat(scope, value, steps[index + 1 :])
+        is_name = step.kind == "constant"
+        key = step.operands[0] if is_name else scope.evaluate(step)
+        if isinstance(value, Unknown) or not (is_name or is_known(key)):
+            value = _unknown_element(scope, value, key)
+        elif isinstance(value, list) and not isinstance(value, TerraformSet) and 0 <= whole(key) < len(value):
+            value = value[whole(key)]
+        elif isinstance(value, Lazy) or (isinstance(value, dict) and string(key) in value):
+            value = value[string(key)]
+        else:
+            raise EvaluationFailure(phrase("attribute-missing"))
+    return value
+
+
+def _splat(scope: ExpressionEvaluator, value: Any, steps: Sequence[Expression | str]) -> Any:
+    """Apply `steps` to each element, as ``[*]`` does. Null has no elements, and any other non-list counts as one."""
+    if isinstance(value, Unknown) and value.entries and value.shape not in (dict, Object):
+        followed = [
+            entry._replace(value=follow_traversal(scope.assuming(entry.guard), entry.value, steps))
+            for entry in value.entries
+        ]
+        if value.shape is TerraformSet:
+            return collection(value.name, None, (entry._replace(key=None) for entry in followed))
+        return collection(value.name, value.shape and list, followed, value.size)
+    if value is None:
+        return []
+    items = value if isinstance(present(value), list) else [value]
+    return [follow_traversal(scope, item, steps) for item in items]
+
+
+def _unknown_element(scope: ExpressionEvaluator, value: Any, key: Any) -> Any:
+    """Return an element of a collection if the collection or the key is unknown."""
+    name = name_in(value, key)
+    for operand in (value, key):
+        if isinstance(operand, Unknown | LocatedString) and operand.alternatives:
+            raise NotKnown(name, is_operand=True, operand=operand)
+    if isinstance(value, Unknown) and value.is_reference and is_known(key):
+        return scope.reference(f"{value.name}.{string(key)}")
+    if isinstance(value, Lazy) or (isinstance(value, Unknown) and not value.entries):
+        return element_at(value, key)
+    if isinstance(value, Unknown) and value.entries[0].is_uniform and key in (0, "0"):
+        key = value.entries[0].key
+    try:
+        matches = matching(value, key)
+    except NotKnown:
+        if cases_in(value) and isinstance(value, Unknown):
+            raise NotKnown(name, is_operand=True, operand=value) from None
+        return element_at(value, key)
+    scope.require(either(guard for guard, _ in matches))
+    return choice(element_at(value, key), matches)
+
+
+class ExpressionEvaluator(Protocol):
+    """See `momlint.readers.formats.terraform.evaluation.ExpressionScope`."""
+
+    premise: Premise
+
+    def evaluate(self, expression: Expression) -> Any:
+        """Evaluate an expression."""
+
+    def with_names(self, names: Mapping[str, Any]) -> Self:
+        """Return an inner scope."""
+
+    def assuming(self, guard: Guard, **changes: Any) -> Self:
+        """Return the scope in which a guard holds too."""
+
+    def require(self, guard: Guard) -> None:
+        """Record that the current operation is an error unless a guard holds."""
+
+    def reference(self, name: str) -> Any:
+        """Return a value that only ``--var`` can supply."""
+
+
+def _mark_literals(at: Scalar) -> None:
+    for literal in _LITERAL.finditer(at.source.text.text, at.start, at.end):
+        mark(at.source.text, *literal.span(1))

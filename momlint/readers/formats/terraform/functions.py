@@ -25,8 +25,8 @@ from typing import Any
 from momlint.base.phrasing import phrase
 from momlint.readers.formats.strings import LocatedString
 from momlint.readers.formats.terraform.choices import cases_in
-from momlint.readers.formats.terraform.conversion import CONVERSION, are_equal, kind_of, unified
 from momlint.readers.formats.terraform.values import (
+    CONVERSION,
     MAX_STEPS,
     EvaluationFailure,
     Lazy,
@@ -35,16 +35,19 @@ from momlint.readers.formats.terraform.values import (
     TerraformSet,
     Tuple,
     Untyped,
+    are_equal,
     ascii_string,
     boolean,
     distinct,
     entries,
+    kind_of,
     known,
     mapping,
     number,
     present,
     sequence,
     string,
+    unified,
     whole,
 )
 

@@ -7,8 +7,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
 from momlint.readers.formats.reachability import AddressClaim, hosts_in
-from momlint.readers.formats.terraform.blocks import HclBlock, parse
 from momlint.readers.formats.terraform.bodies import Body
+from momlint.readers.formats.terraform.parsing import HclBlock, parse
 from momlint.readers.formats.terraform.resources import ResourceInstance
 from momlint.source.values import Invalid, PackagingFile
 

@@ -15,15 +15,13 @@ from momlint.base.phrasing import phrase
 from momlint.readers.formats.known_products import Products
 from momlint.readers.formats.model import Project
 from momlint.readers.formats.terraform import VARIABLE_SUFFIXES, declarations
-from momlint.readers.formats.terraform.declarations import Declarations
+from momlint.readers.formats.terraform.declarations import Declarations, ModuleFiles
 from momlint.readers.formats.terraform.environments import environments
 from momlint.readers.formats.terraform.evaluation import RootEvaluation
-from momlint.readers.formats.terraform.files import ModuleFiles
-from momlint.readers.formats.terraform.invocations import MAX_ENVIRONMENTS
-from momlint.readers.formats.terraform.plan_reader import read_plans
+from momlint.readers.formats.terraform.plans import read_plans
 from momlint.readers.formats.terraform.root_reader import RootReader
 from momlint.readers.formats.terraform.roots import Root
-from momlint.readers.formats.terraform.variables import ModuleEnvironment, read_values
+from momlint.readers.formats.terraform.variables import MAX_ENVIRONMENTS, ModuleEnvironment, read_values
 from momlint.source.gaps import Effect, gap
 from momlint.source.garbage_collector import collector_paused
 from momlint.source.values import PackagingFile, Scalar

@@ -13,10 +13,10 @@ from momlint.readers.formats.conditions import Guard, opposite
 from momlint.readers.formats.config_services import symbolic_host
 from momlint.readers.formats.resources import Attribute, Attributes, Resource
 from momlint.readers.formats.strings import Encoded, LocatedString, derived, encoding_of, placeholder, unknown_value
-from momlint.readers.formats.terraform.blocks import HclBlock
 from momlint.readers.formats.terraform.bodies import Body
 from momlint.readers.formats.terraform.choices import choice, is_map, presence
 from momlint.readers.formats.terraform.evaluation import ExpressionScope, reference_name
+from momlint.readers.formats.terraform.parsing import HclBlock
 from momlint.readers.formats.terraform.values import EvaluationFailure, GuardedEntry, NotKnown, Opaque, Unknown, text
 from momlint.source.values import Scalar
 

@@ -3,6 +3,8 @@
 Brokers come from four kinds of resources: those of a broker's own Terraform *provider*, those that a product's
 *adapter* converts (such as cloud queues), ECS tasks, and resources that render a config file. The text that these
 account for is *consumed*. Any other text that looks like a broker link is reported.
+
+Reads the provider blocks that a Terragrunt unit writes into its module with ``generate``.
 """
 
 from __future__ import annotations
@@ -10,6 +12,7 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from functools import lru_cache, partial
 
@@ -23,21 +26,21 @@ from momlint.readers.formats.packaging import Adapter, Provider
 from momlint.readers.formats.resource_sets import ResourceSet
 from momlint.readers.formats.resources import Resource
 from momlint.readers.formats.terraform import unlisted
-from momlint.readers.formats.terraform.blocks import HclBlock
 from momlint.readers.formats.terraform.bodies import Body
+from momlint.readers.formats.terraform.broker_configs import add_rendered
 from momlint.readers.formats.terraform.declarations import Declarations
 from momlint.readers.formats.terraform.ecs import add_ecs
 from momlint.readers.formats.terraform.evaluation import RootEvaluation
-from momlint.readers.formats.terraform.generated_providers import generated_providers
 from momlint.readers.formats.terraform.host_names import dns_names, gives_names
 from momlint.readers.formats.terraform.modules import Module, ModuleInvocation
-from momlint.readers.formats.terraform.rendered import add_rendered
+from momlint.readers.formats.terraform.parsing import HclBlock, parse
 from momlint.readers.formats.terraform.resources import ResourceInstance, attributes_of
 from momlint.readers.formats.terraform.roots import keywords_of
 from momlint.readers.formats.terraform.states import exchange_of
-from momlint.readers.formats.terraform.terragrunt_files import UNIT
+from momlint.readers.formats.terraform.terragrunt import UNIT, open_unit
 from momlint.readers.formats.terraform.variables import ModuleEnvironment, read_values
 from momlint.readers.formats.unread import leftovers
+from momlint.source.decoding import Text
 from momlint.source.values import Invalid, Scalar
 
 #: A resource that may hold rendered text.
@@ -46,6 +49,8 @@ TASK = "aws_ecs_task_definition"
 #: Text in a module that names a broker, runs it, or calls a remote module that may configure it.
 _SUPPORTING = r'_record|kubernetes_|aws_ec[rs]|aws_a?lb|aws_route53|service_discovery|\bsource *= *"[^.]'
 _BLOCK = r'(?m)^[ \t]*(?:resource|provider)\s+"?(?:%s)'
+
+_HEREDOC = re.compile(r"(?s)\s*<<-?(\w+)\r?\n(?P<contents>.*\n)[ \t]*\1\s*")
 
 
 class RootReader:
@@ -278,3 +283,33 @@ def _type(block: HclBlock) -> str:
 def _has_match(pattern: str, text: str) -> bool:
     """Search a module's file once for all environments."""
     return re.search(pattern, text) is not None
+
+
+def generated_providers(unit: str, run: RootEvaluation) -> dict[str, Body]:
+    """Return the providers by their full name, such as ``aws.east``. One that cannot be read stays unconfigured."""
+    generators: dict[tuple[str, ...], Body] = {}
+    with suppress(Invalid):  # The inputs of a malformed unit are unknown too.
+        generators = {body.block.labels: body for body in open_unit(unit, run).bodies("generate")}
+    providers = {}
+    for generator in generators.values():
+        contents = generator.block.arguments.get("contents")
+        if contents is None or generator.block.literal("disable") not in ("", "false"):
+            continue
+        for block in _blocks_in(contents.at):
+            if block.type == "provider":
+                name = ".".join(filter(None, (*block.labels, block.literal("alias"))))
+                providers[name] = Body(block, generator.scope, name)
+    return providers
+
+
+def _blocks_in(heredoc: Scalar) -> list[HclBlock]:
+    """Parse a here-document in place, so that its values keep their locations."""
+    text = heredoc.source.text.text
+    match = _HEREDOC.fullmatch(text, heredoc.start, heredoc.end)
+    if match is None or "provider" not in match["contents"]:
+        return []
+    padding = re.sub(r"[^\r\n]", " ", text[: match.start("contents")])
+    try:
+        return parse(heredoc.source._replace(text=Text(padding + match["contents"]))).blocks
+    except Invalid:
+        return []  # It has template directives, so it is HCL only after Terragrunt has rendered it.

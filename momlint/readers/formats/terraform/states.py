@@ -15,12 +15,12 @@ from momlint.base.read_cache import real_path
 from momlint.readers.formats.exchange import ExchangeKey, Provided, ValueExchange
 from momlint.readers.formats.resources import Attributes
 from momlint.readers.formats.terraform import MODULE_SUFFIXES, is_plan
-from momlint.readers.formats.terraform.blocks import HclBlock, parse
 from momlint.readers.formats.terraform.bodies import Body
 from momlint.readers.formats.terraform.evaluation import reference_name
 from momlint.readers.formats.terraform.modules import Module
+from momlint.readers.formats.terraform.parsing import HclBlock, parse
 from momlint.readers.formats.terraform.resources import as_map, attribute_of
-from momlint.readers.formats.terraform.terragrunt_files import UNIT, TerragruntFile, open_unit
+from momlint.readers.formats.terraform.terragrunt import UNIT, TerragruntFile, open_unit
 from momlint.readers.formats.terraform.values import Unknown
 from momlint.readers.formats.terraform.variables import ModuleEnvironment
 from momlint.source.values import Invalid, folder_of

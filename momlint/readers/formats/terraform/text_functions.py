@@ -13,8 +13,8 @@ from urllib.parse import quote_plus
 
 from momlint.base.phrasing import phrase
 from momlint.readers.formats.strings import Encoded, LocatedString, concatenate, encoding_of, separated
-from momlint.readers.formats.terraform.conversion import CONVERSION
 from momlint.readers.formats.terraform.values import (
+    CONVERSION,
     EvaluationFailure,
     Lazy,
     NotKnown,

@@ -7,9 +7,9 @@ from collections.abc import Iterable, Iterator, Mapping
 
 from momlint.findings import Problem
 from momlint.readers.formats.allow_lists import AllowList, allow_lists, not_read
-from momlint.readers.formats.terraform.blocks import HclBlock
 from momlint.readers.formats.terraform.bodies import Body
 from momlint.readers.formats.terraform.declarations import Declarations
+from momlint.readers.formats.terraform.parsing import HclBlock
 
 
 def in_module(module: Declarations, types: Iterable[str]) -> Iterator[Problem]:

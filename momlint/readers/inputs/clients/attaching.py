@@ -21,7 +21,7 @@ from momlint.base.hosts import CLUSTER_NETWORK, server_name
 from momlint.findings.census import CensusEntry
 from momlint.model.facts.clients import CLIENT_PROTOCOLS, NearbyBroker, Surroundings
 from momlint.model.units import DeclaredHosts, DeployedClient, Deployment, Package, remainder_of
-from momlint.readers.formats.compose.build_index import module_files
+from momlint.readers.formats.compose.builds import module_files
 from momlint.readers.formats.filesystem import ContainerFiles, root_of
 from momlint.readers.formats.kubernetes import KUSTOMIZATIONS
 from momlint.readers.formats.model import Project, Service

@@ -8,9 +8,8 @@ from functools import cache, partial
 import pytest
 
 from momlint.base.access import Access
-from momlint.readers.formats.terraform.declarations import load
+from momlint.readers.formats.terraform.declarations import ModuleFiles, load
 from momlint.readers.formats.terraform.evaluation import RootEvaluation
-from momlint.readers.formats.terraform.files import ModuleFiles
 from momlint.readers.formats.terraform.modules import Module, ModuleInvocation
 from momlint.readers.formats.terraform.values import Unknown
 from momlint.readers.inputs.packagings import known_products

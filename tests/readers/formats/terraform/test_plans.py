@@ -14,12 +14,10 @@ import pytest
 from momlint.base.access import Access
 from momlint.findings import OWN_FAULT
 from momlint.readers.formats.resources import Attributes
-from momlint.readers.formats.terraform.declarations import load
+from momlint.readers.formats.terraform.declarations import ModuleFiles, load
 from momlint.readers.formats.terraform.evaluation import RootEvaluation
-from momlint.readers.formats.terraform.files import ModuleFiles
 from momlint.readers.formats.terraform.modules import Module, ModuleInvocation
-from momlint.readers.formats.terraform.planned import PlannedModule, declares
-from momlint.readers.formats.terraform.plans import TerraformPlan
+from momlint.readers.formats.terraform.plans import PlannedModule, TerraformPlan, declares
 from momlint.readers.inputs.packagings import known_products
 from tests.readers.formats.terraform import tofu
 from tests.support.budget import seeds

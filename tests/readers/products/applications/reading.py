@@ -6,7 +6,7 @@ from pathlib import Path
 from momlint.base.access import Access
 from momlint.base.loading import load
 from momlint.model.facts.clients import Surroundings
-from momlint.readers.formats.compose.build_index import module_files
+from momlint.readers.formats.compose.builds import module_files
 from momlint.readers.formats.registry import FORMATS
 from momlint.readers.inputs.packagings import known_products
 from momlint.readers.products.applications.reading import read_applications

@@ -11,9 +11,8 @@ from momlint.deployments.changes.effects.records import FieldValue, ManagedObjec
 from momlint.deployments.changes.effects.table import kinds
 from momlint.readers.formats.cloudformation import NESTING
 from momlint.readers.formats.cloudformation.intrinsics import Result, TemplateStack
-from momlint.readers.formats.cloudformation.nesting import StackInstance, instantiate, types_in
 from momlint.readers.formats.cloudformation.projects import stacks_with
-from momlint.readers.formats.cloudformation.templates import Templates
+from momlint.readers.formats.cloudformation.templates import StackInstance, Templates, instantiate, types_in
 from momlint.readers.formats.filesystem import open_source
 from momlint.readers.formats.known_products import Products
 from momlint.readers.formats.serverless import PROGRAMS

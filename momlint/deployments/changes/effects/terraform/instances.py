@@ -22,10 +22,9 @@ from momlint.deployments.changes.effects.terraform.sqs_module import is_sqs_modu
 from momlint.deployments.changes.effects.terraform.statements import lifecycle_setting
 from momlint.deployments.changes.effects.terraform.suppliers import SupplierSearch
 from momlint.readers.formats.conditions import digest
-from momlint.readers.formats.terraform.blocks import HclBlock
 from momlint.readers.formats.terraform.bodies import Body
-from momlint.readers.formats.terraform.modules import Module
-from momlint.readers.formats.terraform.remote_modules import RemoteModule
+from momlint.readers.formats.terraform.modules import Module, RemoteModule
+from momlint.readers.formats.terraform.parsing import HclBlock
 from momlint.readers.formats.terraform.resources import ResourceInstance
 from momlint.readers.formats.terraform.values import Unknown
 from momlint.readers.formats.terraform.variables import ModuleEnvironment

@@ -14,14 +14,13 @@ from momlint.deployments.changes.effects.terraform.instances import InstanceRead
 from momlint.deployments.changes.effects.terraform.statements import StatementReader
 from momlint.readers.formats.known_products import Products
 from momlint.readers.formats.terraform import VARIABLE_SUFFIXES, declarations
-from momlint.readers.formats.terraform.declarations import Declarations
+from momlint.readers.formats.terraform.declarations import Declarations, ModuleFiles
 from momlint.readers.formats.terraform.environments import environments
 from momlint.readers.formats.terraform.evaluation import RootEvaluation
-from momlint.readers.formats.terraform.files import ModuleFiles
 from momlint.readers.formats.terraform.modules import Module, ModuleInvocation
 from momlint.readers.formats.terraform.roots import Root, find_roots
 from momlint.readers.formats.terraform.states import state_of
-from momlint.readers.formats.terraform.terragrunt_files import UNIT
+from momlint.readers.formats.terraform.terragrunt import UNIT
 from momlint.readers.formats.terraform.variables import ModuleEnvironment, read_values
 from momlint.source.garbage_collector import collector_paused
 from momlint.source.values import Invalid

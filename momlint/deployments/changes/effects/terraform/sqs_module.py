@@ -8,7 +8,7 @@ from dataclasses import replace
 
 from momlint.deployments.changes.effects.addresses import AddressStep
 from momlint.deployments.changes.effects.records import FieldValue
-from momlint.readers.formats.terraform.blocks import HclBlock
+from momlint.readers.formats.terraform.parsing import HclBlock
 
 _RETENTION = "message_retention_seconds"
 _SWITCHES = {"create": "true", "create_dlq": "false", "fifo_queue": "false", "use_name_prefix": "false"}

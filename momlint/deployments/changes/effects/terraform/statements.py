@@ -11,11 +11,9 @@ from momlint.deployments.changes.effects.records import ManagedObjects, Move, Sc
 from momlint.deployments.changes.effects.table import kinds
 from momlint.deployments.changes.effects.terraform.sqs_module import is_sqs_module
 from momlint.readers.formats.conditions import digest
-from momlint.readers.formats.terraform.blocks import HclBlock
-from momlint.readers.formats.terraform.declarations import Declarations
-from momlint.readers.formats.terraform.files import ModuleFiles
+from momlint.readers.formats.terraform.declarations import Declarations, ModuleFiles
 from momlint.readers.formats.terraform.modules import MAX_MODULE_DEPTH
-from momlint.readers.formats.terraform.tree import Expression
+from momlint.readers.formats.terraform.parsing import Expression, HclBlock
 
 _IDENTIFIER = re.compile(r"[^\W\d][\w-]*")
 #: Text that may refer to a resource, such as ``kafka_topic.orders``.

@@ -12,11 +12,10 @@ from typing import NamedTuple
 
 from momlint.deployments.changes.effects.records import Supplier, location_of
 from momlint.readers.formats.conditions import digest
-from momlint.readers.formats.terraform.blocks import Argument, HclBlock, parse
 from momlint.readers.formats.terraform.bodies import Body
 from momlint.readers.formats.terraform.modules import Module
-from momlint.readers.formats.terraform.terragrunt_files import UNIT
-from momlint.readers.formats.terraform.tree import Expression
+from momlint.readers.formats.terraform.parsing import Argument, Expression, HclBlock, parse
+from momlint.readers.formats.terraform.terragrunt import UNIT
 from momlint.readers.formats.terraform.variables import ModuleEnvironment
 from momlint.source.values import Invalid, Scalar
 

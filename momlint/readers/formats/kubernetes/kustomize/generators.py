@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from momlint.base.phrasing import phrase
-from momlint.readers.formats.compose.samples import known_part
+from momlint.readers.formats.compose.variables import known_part
 from momlint.readers.formats.filesystem import open_source
 from momlint.readers.formats.kubernetes.kustomize.tree import KustomizationTree, file_of
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, store_of, unknown

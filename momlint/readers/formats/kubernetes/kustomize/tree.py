@@ -11,7 +11,7 @@ from momlint.base.drives import relative_path
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.readers.formats.allow_lists import allow_lists
-from momlint.readers.formats.compose.samples import sample_for, sample_guess
+from momlint.readers.formats.compose.variables import sample_for, sample_guess
 from momlint.readers.formats.filesystem import exists, open_source
 from momlint.readers.formats.guesses import Guess, GuessKind
 from momlint.readers.formats.known_products import Products

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import NamedTuple
 
-from momlint.readers.formats.compose.layering import add_image
+from momlint.readers.formats.compose.images import add_image
 from momlint.readers.formats.containers import Container
 from momlint.readers.formats.filesystem import ContainerFiles, ContainerPaths
 from momlint.readers.formats.kubernetes.model.cluster import KubernetesCluster, Pod, dns_names

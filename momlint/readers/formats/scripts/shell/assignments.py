@@ -10,10 +10,15 @@ import re
 from collections.abc import Sequence
 
 from momlint.readers.formats.scripts.shell.arithmetic import calculate, integer
-from momlint.readers.formats.scripts.shell.branches import explore_functions
-from momlint.readers.formats.scripts.shell.expansion import OUTPUT, expand, expand_fields, separator_pattern
+from momlint.readers.formats.scripts.shell.control_flow import explore_functions
+from momlint.readers.formats.scripts.shell.expansion import (
+    OUTPUT,
+    element_key,
+    expand,
+    expand_fields,
+    separator_pattern,
+)
 from momlint.readers.formats.scripts.shell.options import CommandOptions
-from momlint.readers.formats.scripts.shell.parameters import element_key
 from momlint.readers.formats.scripts.shell.state import Shell, Variable
 from momlint.readers.formats.scripts.shell.strings import MARKER, Str
 from momlint.readers.formats.scripts.shell.syntax import ShellWord, Status

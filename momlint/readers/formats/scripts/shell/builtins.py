@@ -1,23 +1,30 @@
 """The commands that change the state of the shell or its files, such as ``set``, ``cd`` and ``cp``.
 
 `BUILTINS` maps each name to a function that takes the expanded arguments and returns the command's status.
+
+Decides the conditions of ``test``, ``[`` and ``[[``.
+
+Evaluates ``echo`` and ``printf``.
 """
 
 from __future__ import annotations
 
+import operator
 import posixpath
 import re
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 
 from momlint.readers.formats.allow_lists import allow_lists
-from momlint.readers.formats.filesystem import container_path
-from momlint.readers.formats.scripts.shell import assignments, printing, programs
+from momlint.readers.formats.conditions import all_of, any_of, negated
+from momlint.readers.formats.filesystem import OPTIONAL, below, container_path
+from momlint.readers.formats.scripts.shell import assignments, programs
 from momlint.readers.formats.scripts.shell.arithmetic import calculate, integer
-from momlint.readers.formats.scripts.shell.conditions import decide
-from momlint.readers.formats.scripts.shell.expansion import OUTPUT
+from momlint.readers.formats.scripts.shell.expansion import OUTPUT, absent, element_key
 from momlint.readers.formats.scripts.shell.options import CommandOptions
-from momlint.readers.formats.scripts.shell.parameters import element_key
+from momlint.readers.formats.scripts.shell.parsing import ESCAPE, unescape
+from momlint.readers.formats.scripts.shell.patterns import is_decidable, matches, regex
+from momlint.readers.formats.scripts.shell.programs import changed_paths
 from momlint.readers.formats.scripts.shell.sed import sed
 from momlint.readers.formats.scripts.shell.state import Jump, Shell, Variable
 from momlint.readers.formats.scripts.shell.strings import MARKER, Str
@@ -25,10 +32,15 @@ from momlint.readers.formats.scripts.shell.syntax import Status
 
 _LETTERS = {"a": "allexport", "e": "errexit", "f": "noglob", "u": "nounset"}
 
+_NUMERIC = {f"-{name}": getattr(operator, name) for name in ("eq", "ne", "lt", "le", "gt", "ge")}
+_MAX_WORDS = 100
+
+_DIRECTIVE = re.compile(ESCAPE + r"""|\\["']|%([-0]?[0-9]{0,3})(.)""")
+
 
 def run_test(shell: Shell, words: Sequence[Str], *, extended: bool = False) -> Status:
     """Decide a condition, and add it to the trace with the commands that produced its unknown values."""
-    status = decide(shell, words, extended=extended)
+    status = decide_test(shell, words, extended=extended)
     line = " ".join(word.text for word in words)
     shell.trace.append(f"test {line}")
     shell.trace += [shell.producers[name] for name in re.findall(r"\$\{(\w+)\}", line) if name in shell.producers]
@@ -229,6 +241,52 @@ def _getopts(shell: Shell, words: Sequence[Str]) -> Status:
     return None
 
 
+def echo(shell: Shell, words: Sequence[Str]) -> Status:
+    """Print words. Outside Bash, escapes are interpreted without ``-e``, as Dash does."""
+    flags = ""
+    while words and re.fullmatch("-[neE]+", words[0].value):
+        flags, words = flags + words[0].value, words[1:]
+    text = shell.at.join(words, " ")
+    if "e" in flags or (r"\n" in text.value and not shell.get("BASH")):
+        text = text.sub(ESCAPE, unescape)
+    shell.stdout.append(text if "n" in flags else text.plus("\n"))
+    return True
+
+
+def printf(shell: Shell, words: Sequence[Str]) -> Status:
+    """Print formatted text, or assign it with ``-v``."""
+    name = words[1].value if len(words) > 1 and words[0].value == "-v" else ""
+    words = words[2:] if name else words
+    waiting = [*reversed(words[1:] if words and words[0].value == "--" else words)]
+    if not waiting:
+        return False
+    template, parts = waiting.pop(), []
+
+    def convert(match: re.Match[str]) -> str | Str:
+        if match[2] in (None, "%"):
+            return match[2] or unescape(match)
+        value = waiting.pop() if waiting else template.with_value("")
+        if match[2] in "di" and (number := integer(value.value or "0")) is not None:
+            return f"%{match[1]}d" % number
+        if match[2] not in "sb":
+            return value.unknown(OUTPUT) if value.known else value
+        value = value.sub(ESCAPE, unescape) if match[2] == "b" else value
+        return value if re.search(r'\s|":', value.value) and not match[1] else f"%{match[1]}s" % value.value
+
+    # printf repeats its template until it has used all arguments.
+    while True:
+        count = len(waiting)
+        shell.spend(1, template)
+        parts.append(template.sub(_DIRECTIVE, convert))
+        if len(waiting) in (0, count):
+            break
+    if name:
+        shell.assign(name, template.join(parts))
+    else:
+        shell.stdout += parts
+    return True
+
+
 BUILTINS: dict[str, Callable[[Shell, Sequence[Str]], Status]] = {
     "shopt": _shopt,
     "trap": _trap,
@@ -236,8 +294,8 @@ BUILTINS: dict[str, Callable[[Shell, Sequence[Str]], Status]] = {
     "false": lambda _shell, _words: False,
     "test": run_test,
     "[": lambda shell, words: run_test(shell, words[:-1]),
-    "echo": printing.echo,
-    "printf": printing.printf,
+    "echo": echo,
+    "printf": printf,
     "read": assignments.read,
     "mapfile": assignments.read_lines,
     "readarray": lambda shell, words: shell.invoke([shell.at.with_value("mapfile"), *words]),
@@ -258,3 +316,86 @@ BUILTINS: dict[str, Callable[[Shell, Sequence[Str]], Status]] = {
     **{kind: partial(_leave, kind) for kind in ("exit", "return")},
     **{kind: partial(_leave_loop, kind) for kind in ("break", "continue")},
 }
+
+
+def decide_test(shell: Shell, words: Sequence[Str], *, extended: bool = False) -> Status:
+    """Decide a condition. If it is `extended`, the right side of a string comparison is a pattern."""
+    values = [word.value for word in words]
+    if len(words) > _MAX_WORDS:
+        return None
+    if len(words) == 3 and values[1] in ("=", "==", "!=", "=~", *_NUMERIC):
+        return _compare(words[0].settled, values[1], words[2].settled, extended)
+    for signs in (("||", "-o"), ("&&", "-a")):
+        for index in range(1, len(words) - 1):
+            if values[index] in signs and values[:index].count("(") == values[:index].count(")"):
+                sides = [decide_test(shell, side, extended=extended) for side in (words[:index], words[index + 1 :])]
+                return any_of(sides) if "||" in signs else all_of(sides)
+    match values:
+        case []:
+            return False
+        case [_] | ["-n", _]:
+            return _is_filled(words[-1])
+        case ["!", *_]:
+            return negated(decide_test(shell, words[1:], extended=extended))
+        case ["(", *_, ")"]:
+            return decide_test(shell, words[1:-1], extended=extended)
+        case ["-z", _]:
+            return negated(_is_filled(words[1]))
+        case ["-v", name]:
+            return _is_filled(shell.at.with_value("set") if shell.get(name) else absent(shell, name, shell.at))
+        case ["-e" | "-f" | "-r" | "-s" | "-x" | "-w" | "-d" as flag, _]:
+            return _exists(shell, flag, words[1].settled)
+        case ["=" | "==" | "!=", _]:
+            return False  # An unquoted empty variable makes `test` fail.
+    return None
+
+
+def _is_filled(word: Str) -> Status:
+    if MARKER.sub("", word.value):
+        return True
+    return None if word.settled is None else False
+
+
+def _compare(left: str | None, sign: str, right: str | None, extended: bool) -> Status:
+    """Decide a comparison of two strings or numbers. An operand of None is unknown, and so is a result of None.
+
+    If the condition is `extended`, the right side of ``=``, ``==`` and ``!=`` is a shell pattern.
+    """
+    if left is None or right is None:
+        return None
+    if sign in _NUMERIC:
+        numbers = integer(left), integer(right)
+        return None if None in numbers else bool(_NUMERIC[sign](*numbers))
+    if sign == "=~":
+        pattern = regex(right, extended=True)
+        return None if pattern is None else pattern.search(left) is not None
+    if extended and not is_decidable(right):
+        return None
+    return (matches(left, right) if extended else left == right) == (sign != "!=")
+
+
+def _may_have_created(shell: Shell, name: str) -> bool:
+    """Return whether an earlier command may have created a file unseen."""
+    path = shell.state.path(name)
+    is_copied = any(below(path, other) or "*" in other or MARKER.search(other) for other in shell.state.files)
+    return is_copied or any(below(path, other) is not None for call in shell.calls for other in changed_paths(call))
+
+
+def _exists(shell: Shell, flag: str, name: str | None) -> Status:
+    """Decide a file test such as ``-f name``. Return None if the name or the file is unknown.
+
+    Permissions are not modelled, so ``-r``, ``-w`` and ``-x`` only test that the path exists.
+    """
+    if not name:
+        return None if name is None else False
+    if content := shell.state.read(name, shell.disk):
+        if content.doubt or content.value.startswith(OPTIONAL):
+            return None
+        return flag != "-d" and (flag != "-s" or bool(content.value))
+    if shell.names(name):
+        return flag != "-f"
+    if shell.state.path(name) in shell.state.files or (shell.state.closed and "*" in name):
+        return False
+    if flag == "-f" and shell.disk.lacks(shell.state.path(name)) and not _may_have_created(shell, name):
+        return False
+    return None  # The image or the user's machine may have the file.

@@ -1,28 +1,43 @@
 """Simulates the programs that only print text, such as ``cat``, ``grep`` and ``envsubst``.
 
 `FILTERS` maps each name to a function that takes the arguments. It returns the output, or None if that is unknown.
+
+The uses of ``jq`` that set-up scripts need: building a body from arguments, selecting a field, and ``@uri``.
+
+Programs that fill a template from the environment: dockerize, gomplate, j2 and envtpl.
 """
 
 from __future__ import annotations
 
+import json
 import posixpath
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from functools import partial
+from urllib.parse import quote
 
 from momlint.readers.formats.filesystem import container_path
 from momlint.readers.formats.scripts.shell.arithmetic import calculate, integer
-from momlint.readers.formats.scripts.shell.jq import jq
 from momlint.readers.formats.scripts.shell.options import CommandOptions
+from momlint.readers.formats.scripts.shell.parsing import ESCAPE, unescape
 from momlint.readers.formats.scripts.shell.patterns import expand_classes, regex
 from momlint.readers.formats.scripts.shell.state import Shell
-from momlint.readers.formats.scripts.shell.strings import MARKER, Str
-from momlint.readers.formats.scripts.shell.words import ESCAPE, unescape
+from momlint.readers.formats.scripts.shell.strings import MARKER, Str, StringPiece
 
 #: ``$NAME`` or ``${NAME}``. Group 2 holds the name.
 _REFERENCE = re.compile(r"\$(\{)?([A-Za-z_]\w*)(?(1)\})", re.ASCII)
 #: ``${NAME:-default}``, its relatives and ``$$NAME``. GNU's envsubst copies the operator, and others evaluate it.
 _EXTENSION = re.compile(r"\$\{([A-Za-z_]\w*+):?([-=+])(?:[^{}\n]|\{\w++\}){0,500}\}|\$\$\{?([A-Za-z_]\w*)\}?", re.ASCII)
+
+#: A string, a variable or a bare key. In ``{queue: $name, "durable": true}``, it matches the first three words.
+_TOKEN = re.compile(r'"(?:[^"\\]|\\.)*+"?|\$\w+|\b[A-Za-z_]\w*+(?= *:)')
+_SEPARATOR = re.compile(r"\s*[{,:]\s*")
+
+#: ``{{ .Env.HOST }}`` or ``{{ getenv "HOST" }}``. Group 1 or 2 holds the name.
+_GO_VARIABLE = re.compile(r'\{\{ *(?:\.Env\.(\w+)|(?:env\.Getenv|getenv) +"(\w+)") *\}\}')
+#: ``{{ default .Env.HOST "mq" }}`` or ``{{ getenv "HOST" "mq" }}``. Group 1 or 2 is the name, and group 3 the default.
+_GO_DEFAULT = re.compile(r'\{\{ *(?:default +\.Env\.(\w+)|(?:env\.Getenv|getenv) +"(\w+)") +"([^"\\\n]*)" *\}\}')
+_DOCKERIZE_OPTION = re.compile(r"--?(template|wait|wait-retry-interval|timeout|stdout|stderr)")
 
 
 def _input(shell: Shell, names: Sequence[Str]) -> Str:
@@ -195,6 +210,31 @@ def _xargs(shell: Shell) -> Str | None:
     return content.join(content.sub("['\"]", lambda _: "").find_all(r"\S+"), " ").plus("\n")
 
 
+def jq(shell: Shell, words: Sequence[Str]) -> Str | None:
+    """Return the output, or None if it is unknown. JSON keeps its source layout, so that findings have locations."""
+    arguments, others, waiting = {}, [], [*reversed(words)]
+    while waiting:
+        word = waiting.pop()
+        if word.value in ("--arg", "--argjson") and len(waiting) > 1:
+            name, value = waiting.pop().value, waiting.pop().value
+            arguments[name] = json.dumps(value, ensure_ascii=False) if word.value == "--arg" else value
+        else:
+            others.append(word)
+    options = CommandOptions(others)
+    if not 1 <= len(options.operands) <= 2 or not options.only("n c r s R") or any(word.doubt for word in words):
+        return None
+    try:
+        output = _evaluate(shell, options, arguments)
+        if output is None:
+            return None
+        result = json.loads(output.value)
+    except (ValueError, KeyError, RecursionError):
+        return None  # The program or its input is more than plain JSON.
+    if options.get("r") and isinstance(result, str):
+        return output.with_value(f"{result}\n")
+    return (output.sub(r"\n", lambda _: " ") if options.get("c") else output).plus("\n")
+
+
 FILTERS: dict[str, Callable[[Shell, Sequence[Str]], Str | None]] = {
     "cat": lambda shell, words: _input(shell, CommandOptions(words).operands),
     "envsubst": _envsubst,
@@ -216,3 +256,124 @@ FILTERS: dict[str, Callable[[Shell, Sequence[Str]], Str | None]] = {
     "id": _id,
     "mktemp": _mktemp,
 }
+
+
+def _evaluate(shell: Shell, options: CommandOptions, arguments: Mapping[str, str]) -> Str | None:
+    """Return the JSON text that a jq program produces, or None if the program is unsupported or its input is unknown.
+
+    The supported forms are a JSON template with ``-n``, ``@uri`` with ``-sR``, and a path such as ``.a.b``. `arguments`
+    holds the JSON text of each ``--arg`` and ``--argjson``.
+    """
+    program, *files = options.operands
+    shell.spend(len(program.value) // 10)
+    if options.get("n"):
+        return program.sub(_TOKEN, lambda match: _literal(match[0], arguments))
+    content = shell.read(files[0].value if files else "-")
+    if program.value == "@uri" and options.get("s") and options.get("R") and content.known:
+        return content.with_value(f'"{quote(content.value, safe="")}"')
+    if content.doubt or options.get("s R") or not re.fullmatch(r"\.|(?:\.\w+){1,9}", program.value):
+        return None
+    shell.spend(len(content.value) // 50)
+    for name in filter(None, program.value.split(".")):
+        content = _fields(content)[name]
+    return content.chomp()
+
+
+def _literal(token: str, arguments: Mapping[str, str]) -> str:
+    """Convert a variable, a bare key or an interpolated string to JSON."""
+    if token.startswith("$"):
+        return arguments[token[1:]]
+    if not token.startswith('"'):
+        return f'"{token}"'
+    # The count bounds the expansion. A remaining interpolation is not valid JSON.
+    return re.sub(r"\\\(\$(\w+)\)", lambda match: re.sub('^"|"$', "", arguments[match[1]]), token, count=20)
+
+
+def _fields(content: Str) -> dict[str, Str]:
+    """Return the source text of each field of a JSON object."""
+    text, decoder, end = content.value, json.JSONDecoder(), 0
+    json.loads(text)
+    parts = []
+    while separator := _SEPARATOR.match(text, end):
+        end = decoder.raw_decode(text, separator.end())[1]
+        parts.append(content.cut(separator.end(), end))
+    return {json.loads(key.value): value for key, value in zip(parts[::2], parts[1::2], strict=True)}
+
+
+def render_template(shell: Shell, words: Sequence[Str]) -> Sequence[Str] | None:
+    """Write a renderer's output, and return the command that it then runs. Return None for an unsupported call."""
+    program = posixpath.basename(words[0].value)
+    if program == "dockerize":
+        return _dockerize(shell, words[1:])
+    if program not in ("gomplate", "j2", "jinjanate", "envtpl"):
+        return None
+    options = CommandOptions(words[1:], "f file o out output-file")
+    if program == "gomplate":
+        is_supported = options.only("f file o out") and len(options.all("f file")) < 2
+        content = _go_template(shell, options.text("f file", "-")) if is_supported else None
+    else:
+        is_supported = options.only("o output-file keep-template") and len(options.operands) < 2
+        content = _jinja(shell, options.operands[0].value if options.operands else "-") if is_supported else None
+    if content is None:
+        return None
+    default = options.operands[0].value.removesuffix(".tpl") if program == "envtpl" and options.operands else "-"
+    _output(shell, options.text("o out output-file", default), content)
+    return []
+
+
+def _dockerize(shell: Shell, words: Sequence[Str]) -> Sequence[Str] | None:
+    """Write the output of each ``-template SOURCE:TARGET``, and return the command that follows the options.
+
+    Return None and write nothing if an option or a template is unsupported.
+    """
+    outputs = {}
+    while words and words[0].value.startswith("-"):
+        option = _DOCKERIZE_OPTION.fullmatch(words[0].value)
+        if option is None or len(words) < 2:
+            return None
+        if option[1] == "template":
+            source, _, target = words[1].value.partition(":")
+            if (content := _go_template(shell, source)) is None:
+                return None
+            outputs[target or "-"] = content
+        words = words[2:]
+    for target, content in outputs.items():
+        _output(shell, target, content)
+    return words
+
+
+def _output(shell: Shell, name: str, content: Str) -> None:
+    if name == "-":
+        shell.stdout.append(content)
+    else:
+        shell.write(name, content)
+
+
+def _go_template(shell: Shell, name: str) -> Str | None:
+    """Fill a Go template whose only actions are environment variables."""
+    environment = shell.state.environment()
+
+    def value(match: re.Match[str]) -> str:
+        shell.spend()
+        variable = match[1] or match[2]
+        if match.re is _GO_DEFAULT and variable not in environment:
+            return match[3]
+        return (environment.get(variable) or shell.missing(variable, shell.at)).value
+
+    content = shell.read(name).sub(_GO_VARIABLE, value).sub(_GO_DEFAULT, value)
+    return None if content.doubt or "{{" in content.value else content
+
+
+def _jinja(shell: Shell, name: str) -> Str | None:
+    """Render a Jinja file of the repository. Unknown values remain as placeholders."""
+    from momlint.source.jinja.rendering import RenderedFile
+
+    template = shell.read(name)
+    source = template.pieces[0].source
+    if template.doubt or template.value != source.text.text:
+        return None
+    shell.spend(10_000)  # Each rendering has limits of its own, so a loop must not repeat it often.
+    known = {key: value.value for key, value in shell.state.environment().items() if value.known}
+    return template.join(
+        Str([StringPiece(text, source, *place)]) for text, *place in RenderedFile(source, known).parts()
+    )

@@ -11,10 +11,15 @@ The interpreter shares its state with the other modules through the base class `
   code.
 - `assumptions` counts the commands that are assumed to succeed. If a condition raises the count, `branches` also
   explores the branch that is not taken.
+
+Redirects the input and output of a statement.
+
+Starts the scripts that a command names, in the same shell or in a new one.
 """
 
 from __future__ import annotations
 
+import hashlib
 import posixpath
 import re
 from collections.abc import Callable, Iterator, Sequence
@@ -22,25 +27,23 @@ from contextlib import contextmanager
 from functools import partial
 from itertools import takewhile
 
+from momlint.base.loading import load
 from momlint.base.phrasing import phrase
 from momlint.readers.formats.allow_lists import allow_lists
 from momlint.readers.formats.conditions import any_of, negated
-from momlint.readers.formats.scripts.shell import branches, programs
+from momlint.readers.formats.filesystem import container_path
+from momlint.readers.formats.scripts.shell import control_flow, programs
 from momlint.readers.formats.scripts.shell.assignments import DECLARATIONS, assign, declare, is_assignment
-from momlint.readers.formats.scripts.shell.builtins import BUILTINS, run_test
-from momlint.readers.formats.scripts.shell.expansion import OUTPUT, expand, expand_fields, expand_pattern
-from momlint.readers.formats.scripts.shell.filters import FILTERS
-from momlint.readers.formats.scripts.shell.loops import run_loop
+from momlint.readers.formats.scripts.shell.builtins import BUILTINS, run_test, set_options
+from momlint.readers.formats.scripts.shell.control_flow import run_loop, scope
+from momlint.readers.formats.scripts.shell.expansion import OUTPUT, expand, expand_fields, expand_pattern, passed_on
+from momlint.readers.formats.scripts.shell.filters import FILTERS, render_template
 from momlint.readers.formats.scripts.shell.options import CommandOptions
-from momlint.readers.formats.scripts.shell.parameters import passed_on
 from momlint.readers.formats.scripts.shell.parsing import parse
 from momlint.readers.formats.scripts.shell.patterns import matches
-from momlint.readers.formats.scripts.shell.processes import SHELLS, run_file, run_shell, source
-from momlint.readers.formats.scripts.shell.redirection import redirected
-from momlint.readers.formats.scripts.shell.renderers import render
 from momlint.readers.formats.scripts.shell.state import Jump, Shell
 from momlint.readers.formats.scripts.shell.strings import MARKER, Str
-from momlint.readers.formats.scripts.shell.syntax import ShellStatement, ShellSyntaxError, ShellWord, Status
+from momlint.readers.formats.scripts.shell.syntax import Redirect, ShellStatement, ShellSyntaxError, ShellWord, Status
 from momlint.readers.formats.scripts.shell.wrappers import unwrap
 from momlint.source.values import Invalid
 
@@ -57,11 +60,16 @@ _FILE_COMMANDS = ("cp", "ln", "install", "mv", "rm", "touch", "tee", "sed", "cd"
 #: An unknown value that is a whole command or the name in an assignment, as in ``eval "$SETUP"`` or ``eval "$NAME=1"``.
 _UNKNOWN_CODE = re.compile(rf"(?:^|[;&|\n])\s*{MARKER.pattern}(?:\s*$|\+?=|\s*[;&|\n])")
 _COMPOUND: dict[str, Callable[[Shell, ShellStatement], Status]] = {
-    "if": branches.run_if,
-    "case": branches.run_case,
-    "list": branches.run_list,
+    "if": control_flow.run_if,
+    "case": control_flow.run_case,
+    "list": control_flow.run_list,
     **dict.fromkeys(("for", "for((", "while", "until"), run_loop),
 }
+
+SHELLS = ("sh", "bash", "ash", "dash", "ksh", "zsh")
+_PATH = ("/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin")
+#: The entrypoints of stock images, which run their arguments.
+_ENTRYPOINT = re.compile(r"(?:^|/)docker-entrypoint\.sh$|^/opt/bitnami/scripts/\w+/entrypoint\.sh$")
 
 
 class Interpreter(Shell):
@@ -93,9 +101,9 @@ class Interpreter(Shell):
         # The child inherits neither the loops nor the traps of its parent.
         self.loop_depth = 0
         self.state = before._replace(traps=())
-        status = branches.scope(self, ("exit", "return"), action)
+        status = control_flow.scope(self, ("exit", "return"), action)
         for trap in self.state.traps:
-            branches.explore(self, trap, partial(self.evaluate, trap))
+            control_flow.explore(self, trap, partial(self.evaluate, trap))
         has_new_gap = self.state.unmodelled is not before.unmodelled
         if has_new_gap:
             self.stdout.append(self.unknown_output())
@@ -136,7 +144,7 @@ class Interpreter(Shell):
             # A filter with a gap runs as an unknown program below, and `sed` handles its own gaps.
             if gap and name not in (*FILTERS, "sed"):
                 # The command may call any function that its arguments name.
-                branches.explore_functions(self, re.findall(r"[\w:.-]+", self.at.join(arguments, " ").value))
+                control_flow.explore_functions(self, re.findall(r"[\w:.-]+", self.at.join(arguments, " ").value))
                 self.skip(gap)
             if name in BUILTINS:
                 if name in _FILE_COMMANDS:
@@ -172,12 +180,12 @@ class Interpreter(Shell):
         A function has several bodies if the branches of an undecidable condition define it differently.
         """
         bodies = [partial(self._run_in, script, body) for body, script in self.state.functions[words[0].value]]
-        action = partial(branches.fork, self, bodies, len(self.trace)) if len(bodies) > 1 else bodies[0]
+        action = partial(control_flow.fork, self, bodies, len(self.trace)) if len(bodies) > 1 else bodies[0]
         outer_arguments = self.state.arguments
         self.state = self.state._replace(arguments=passed_on(words[1:]))
         self.frames.append({})
         try:
-            return branches.scope(self, ["return"], action)
+            return control_flow.scope(self, ["return"], action)
         finally:
             self.state = self.state._replace(arguments=outer_arguments)
             for name, variable in self.frames.pop().items():
@@ -220,7 +228,7 @@ class Interpreter(Shell):
             case "pipeline":
                 status = self._pipeline(children)
             case "!":
-                status = negated(branches.run_tested(self, children[0]))
+                status = negated(control_flow.run_tested(self, children[0]))
                 self.code = 1
             case "function":
                 name = self._written(words[0])
@@ -230,7 +238,7 @@ class Interpreter(Shell):
                 )
                 if allow_lists("shell")["special-names"].find(name):
                     # The shell itself may call a function such as `command_not_found_handle`.
-                    branches.explore_functions(self, [name])
+                    control_flow.explore_functions(self, [name])
             case "((":
                 expression = expand(self, words[0])
                 self.trace.append(f"test {expression.text}")
@@ -305,11 +313,11 @@ class Interpreter(Shell):
 
     def _program(self, words: Sequence[Str]) -> Status:
         """Evaluate an external program: a template renderer, a wrapper such as ``sudo``, a shell or a script."""
-        if (inner := render(self, words)) is not None or (inner := unwrap(self, words)) is not None:
+        if (inner := render_template(self, words)) is not None or (inner := unwrap(self, words)) is not None:
             return self.invoke(inner)
         if not words[0].known:
             pattern = MARKER.sub("*", words[0].value)
-            branches.explore_functions(self, (name for name in self.state.functions if matches(name, pattern)))
+            control_flow.explore_functions(self, (name for name in self.state.functions if matches(name, pattern)))
         program = posixpath.basename(words[0].value)
         # A call such as `wait-for-it.sh broker:5672` waits for a port. Like `sleep`, it is assumed to succeed silently.
         if re.match("wait[-_]?for", program) and re.search(r":\d+$", words[-1].value):
@@ -324,3 +332,149 @@ def _gap_in(name: str, arguments: Sequence[Str]) -> str:
     option_gap = CommandOptions.of(name, arguments).gap if has_option_list else ""
     is_listed_as_gap = "gap" in (lists["builtins"].find(name), lists["keywords"].find(name))
     return name if is_listed_as_gap else option_gap
+
+
+@contextmanager
+def redirected(shell: Shell, redirects: Sequence[Redirect], *, lasting: bool = False) -> Iterator[None]:
+    """Apply redirections. A file is unknown if it gets error output, or if ``exec`` makes a redirection `lasting`."""
+    at, stdin, stdout = shell.at, shell.stdin, shell.stdout
+    error_writes = shell.error_writes
+    output = None
+    appends = has_input = has_errors = False
+    for redirect in redirects:
+        target, operator = expand(shell, redirect.target), redirect.operator
+        if operator.startswith("<"):
+            if redirect.descriptor in ("", "0"):
+                shell.stdin, has_input = _input(shell, operator, target), True
+        elif operator + target.value in (">&1", ">/dev/stdout", ">>/dev/stdout"):
+            has_errors |= redirect.descriptor == "2"
+        elif redirect.descriptor in ("", "1", "&") and not lasting:
+            if target.value in ("2", "/dev/stderr"):
+                shell.error_writes += 1
+            if operator == ">&" and target.value not in ("2", "-"):
+                stdout.append(shell.unknown_output())  # The descriptor may be a copy of standard output.
+            output = "/dev/null" if operator == ">&" else target.value
+            appends = operator == ">>"
+        elif operator != ">&":
+            shell.write(target.value, shell.unknown_output())
+    if output is not None:
+        shell.stdout = []
+    try:
+        yield
+    finally:
+        if has_errors and shell.error_writes > error_writes:
+            shell.stdout.append(shell.unknown_output())
+        if has_input:
+            shell.stdin = stdin
+        if output is not None:
+            written, shell.stdout = shell.stdout, stdout
+            shell.write(output, at.join(written), append=appends)
+
+
+def _input(shell: Shell, operator: str, target: Str) -> Str:
+    match operator:
+        case "<<<":
+            return target.plus("\n")
+        case "<<-":
+            return target.sub(r"(?m)^\t+", lambda _: "")
+        case "<<":
+            return target
+    return shell.read(target.value)
+
+
+def source(shell: Shell, words: Sequence[Str]) -> Status:
+    """Evaluate a file in the current shell."""
+    script, before = shell.read(words[0].value), shell.state
+    if script.doubt:
+        status = programs.call(shell, words)
+        if allow_lists("shell")["includes"].find(words[0].value):
+            shell.state = shell.state._replace(closed=False)
+        elif "*" not in words[0].value:  # A pattern without a match names no file.
+            shell.override()
+        return status
+    shell.scripts.append(script)
+    shell.assign("BASH_SOURCE", _own_path(shell, words[0]))
+    if words[1:]:
+        shell.state = shell.state._replace(arguments=words[1:])
+    status = scope(shell, ["return"], partial(shell.evaluate, script))
+    shell.define("BASH_SOURCE", before.variables.get("BASH_SOURCE"))
+    if words[1:]:
+        shell.state = shell.state._replace(arguments=before.arguments)
+    return status
+
+
+def run_shell(shell: Shell, words: Sequence[Str]) -> Status:
+    """Evaluate ``sh -c TEXT``, ``sh FILE`` or a script on standard input."""
+    options = CommandOptions.of("bash", words[1:], mixed=False)
+    operands, is_bash = options.operands, words[0].value.endswith("bash")
+    if options.get("c") and operands:
+        return _start(shell, operands[0], operands[1:] or words[:1], options, is_bash)
+    if operands and not options.get("s"):
+        return run_file(shell, operands, options, is_bash=is_bash)
+    script, shell.stdin = shell.read("-"), None
+    if script.doubt:
+        return programs.call(shell, words)
+    return _start(shell, script, [words[0], *operands], options, is_bash)
+
+
+def run_file(
+    shell: Shell, words: Sequence[Str], options: CommandOptions | None = None, *, is_bash: bool = False
+) -> Status:
+    """Evaluate a program if it is a shell script of the repository. Otherwise record its call."""
+    name = words[0].value
+    folders = [*_PATH, *(path.value.split(":") if (path := shell.get("PATH")) else ())]
+    if "/" in name or name.endswith(".sh") or shell.state.closed:
+        folders.insert(0, "")
+    if re.fullmatch(shell.products.scripts.launchers, posixpath.basename(name)):
+        folders = []  # A copy of a product's own launcher is not evaluated.
+    elif "/" in name:
+        folders = folders[:1]
+    for folder in folders:
+        if folder and any(shell.state.target):
+            break
+        script = shell.state.read(posixpath.join(folder, name), shell.disk)
+        if script and not script.doubt and _is_shell(name, script.value):
+            script_path = _own_path(shell, words[0].with_value(posixpath.join(folder, name)))
+            shebang = script.value.partition("\n")[0] if script.value.startswith("#!") else ""
+            first_line = script.cut(0, len(shebang))
+            options = options or CommandOptions.of("bash", first_line.find_all(r"(?<= )(?:-(?!S)|(?<=o ))\S+"))
+            return _start(
+                shell, script, [script_path, *words[1:]], options, is_bash or bool(re.match(r"#!.*bash", script.value))
+            )
+    if _ENTRYPOINT.search(name) and words[1:]:
+        return shell.invoke(words[1:])
+    return programs.call(shell, words)
+
+
+def _is_shell(name: str, text: str) -> bool:
+    if text.startswith("#!"):
+        return re.match(rf"#!.*\b(?:{'|'.join(SHELLS)}|bashio)\b", text) is not None
+    return "\0" not in text and posixpath.splitext(name)[1] in ("", ".sh", ".bash")
+
+
+def _own_path(shell: Shell, name: Str) -> Str:
+    return name.with_value(shell.disk.locate(container_path(shell.state.folder, name.value)))
+
+
+def _start(shell: Shell, script: Str, words: Sequence[Str], options: CommandOptions, is_bash: bool) -> Status:
+    """Evaluate a script with the exported variables. `words` start with ``$0``."""
+    state = shell.state
+    variables = {name: old._replace(readonly=False) for name, old in state.variables.items() if old.exported}
+    shell.state = state._replace(variables=variables, arguments=passed_on(words[1:]), options=frozenset())
+    shell.skip(options.gap)
+    for name, value in options.given:
+        if name in ("o", "O", "a", "e", "f", "u"):
+            set_options(shell, "shopt" if name == "O" else "set", [value.value or name], is_on=True)
+    shell.scripts.append(script)
+    shell.assign("0", words[0])
+    shell.assign("BASH_SOURCE", words[0])
+    if is_bash:
+        shell.assign("BASH", words[0])
+    shell.assign("IFS", words[0].with_value(" \t\n"))
+    was_tested, shell.is_tested = shell.is_tested, False
+    digest = hashlib.sha256(script.value.encode(errors="replace")).hexdigest()
+    stand_in = shell.products.scripts.written_programs.get(digest)
+    try:
+        return load(stand_in)(shell) if stand_in else shell.evaluate(script)
+    finally:
+        shell.is_tested = was_tested

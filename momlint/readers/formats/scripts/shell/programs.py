@@ -8,8 +8,7 @@ from itertools import pairwise
 
 from momlint.base.loading import load
 from momlint.readers.formats.containers import is_harmless
-from momlint.readers.formats.scripts.shell.credentials import mark_command, mark_text
-from momlint.readers.formats.scripts.shell.state import ProgramCall, Shell
+from momlint.readers.formats.scripts.shell.state import ProgramCall, Shell, mark_command, mark_text
 from momlint.readers.formats.scripts.shell.strings import Str
 from momlint.readers.formats.scripts.shell.syntax import Status
 

@@ -1,27 +1,54 @@
-"""The state of a shell during evaluation, and the record of the programs that it calls."""
+"""The state of a shell during evaluation, and the record of the programs that it calls.
+
+The files that exist before a script starts.
+
+Marks the pieces of a script that end up in a credential.
+"""
 
 from __future__ import annotations
 
+import os
 import posixpath
 import re
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from functools import lru_cache
 from typing import NamedTuple
 
 from momlint.base.phrasing import phrase
+from momlint.findings.masking.text import find_secrets
 from momlint.readers.formats.allow_lists import allow_lists
-from momlint.readers.formats.filesystem import below, container_path
-from momlint.readers.formats.scripts.shell.credentials import mark_text
-from momlint.readers.formats.scripts.shell.disk import ABRIDGED, REMOTE, Disk
-from momlint.readers.formats.scripts.shell.strings import UNKNOWN, UNSET, Str, visible
+from momlint.readers.formats.filesystem import ContainerFiles, below, container_path, listing
+from momlint.readers.formats.known_products import Products
+from momlint.readers.formats.scripts.shell.strings import (
+    MARKER,
+    MAX_CHARACTERS,
+    UNKNOWN,
+    UNSET,
+    Str,
+    StringPiece,
+    visible,
+)
 from momlint.readers.formats.scripts.shell.syntax import ShellStatement, Status
-from momlint.source.values import Invalid
+from momlint.source.credentials import mark_value, mark_written
+from momlint.source.decoding import Text, decode
+from momlint.source.values import Invalid, PackagingFile, folder_of, join
 
 #: The work that one evaluation may do. A statement, a word and a processed line each take about one step.
 MAX_STEPS = 200_000
 #: Only the values of these variables are worth scanning for credentials.
 _CREDENTIAL_NAME = re.compile("pass|pw|secret|token|key|cookie", re.IGNORECASE)
+
+#: The files of another container or machine have paths that start with this prefix and its name.
+REMOTE = "/@"
+#: The first line of an image's file of which only some lines are known.
+ABRIDGED = "# (abridged)\n"
+
+#: The rest of a word from its first character that would need quotes.
+_NEEDS_QUOTES = re.compile(r"""[\s"'`;&|].*""", re.DOTALL)
+#: Loops and functions repeat their commands.
+_secrets_in = lru_cache(maxsize=1024)(find_secrets)
 
 
 class Variable(NamedTuple):
@@ -342,3 +369,117 @@ class Shell(ABC):
         names.update(rest.partition("/")[0] for file in files if (rest := below(file, path)))
         self.spend(1 + len(names))
         return sorted(name for name in names if files.get(posixpath.join(path, name), True))
+
+
+class Disk:
+    """Reads the repository's files by absolute path. `texts` collects them by name.
+
+    `search` lists the folders from which a user may start the script. The first one is assumed, and a missing file is
+    looked up in the others. A remote file matches the longest tail of its path in these folders.
+    """
+
+    def __init__(self, files: ContainerFiles, products: Products, search: Sequence[str] = ()) -> None:
+        self.files = files
+        self.products = products
+        self.texts: dict[str, Text] = {}
+        self.search = search
+        self.image = ""
+        #: The image's own files, and the paths of its unseen files to which an earlier command has appended.
+        self.stock: dict[str, Str] = {}
+        self.extended: set[str] = set()
+        #: The mount paths of the volumes that have only the files that evaluated commands have written.
+        self.listed: Sequence[str] = ()
+        self._contents: dict[str, Str | None] = {}
+
+    def locate(self, path: str) -> str:
+        """Return the path under which a file or folder exists, or else `path`."""
+        return next(
+            (candidate for candidate in self._candidates(path) if self.has(candidate) or self.names(candidate)), path
+        )
+
+    def has(self, path: str) -> bool:
+        """Return whether the repository provides a file at exactly this path."""
+        return path.isprintable() and self.files.find(path) is not None
+
+    def read(self, path: str) -> Str | None:
+        """Return a file's content, or None if it is missing, unreadable or too large."""
+        if path not in self._contents:
+            self._contents[path] = self.stock.get(path) or self._load(self.locate(path))
+        return self._contents[path]
+
+    def names(self, folder: str) -> set[str]:
+        """Return the names of the files and folders that the repository provides in a folder."""
+        names: set[str] = set()
+        if not folder.isprintable():
+            return names
+        for mount in self.files.mounts:
+            if mount.name and (inner := below(mount.target, folder)):
+                names.add(inner.partition("/")[0])
+            elif mount.name and (rest := below(folder, mount.target)) is not None:
+                name = join(mount.name, rest)
+                if os.path.isdir(name) and self.files.access.has(name):
+                    names.update(*listing(name))
+        return names
+
+    def is_opaque(self, path: str) -> bool:
+        """Return whether a path is on a mount with unknown content."""
+        return any(mount.unknown and below(path, mount.target) is not None for mount in self.files.mounts)
+
+    def lacks(self, path: str) -> bool:
+        """Return whether a file that the repository does not provide is known to be absent."""
+        if self.image and re.fullmatch(self.products.images.state_files, path):
+            return True
+        mount = next((mount for mount in self.files.mounts if below(path, mount.target) is not None), None)
+        return mount is not None and mount.target in self.listed
+
+    def _candidates(self, path: str) -> Iterator[str]:
+        yield path
+        if path.startswith(REMOTE):
+            parts = path.split("/")[2:][-8:]
+            yield from (posixpath.join(folder, *parts[start:]) for start in range(len(parts)) for folder in self.search)
+        elif self.search and (rest := below(path, self.search[0])):
+            yield from (posixpath.join(folder, rest) for folder in self.search[1:])
+
+    def _load(self, path: str) -> Str | None:
+        found = self.files.find(path) if path.isprintable() else None
+        if found is None:
+            return None
+        if content := found[0].content:
+            return Str.of(content)
+        try:
+            name, data = self.files.read("", path)
+        except (OSError, ValueError):
+            return None  # The content is unknown, which is reported where it affects routing.
+        if len(data) > MAX_CHARACTERS:
+            return None
+        text = self.texts.setdefault(name, decode(data)[0])
+        return Str([StringPiece(text.text, PackagingFile(name, text, folder_of(name)), 0, len(text.text))])
+
+
+def mark_command(words: Sequence[Str], scripts: Sequence[Str]) -> None:
+    """Mark the credentials in an expanded command: the values of its options, and those inside one word."""
+    line = " ".join(_NEEDS_QUOTES.sub(lambda rest: "x" * len(rest[0]), word.value) for word in words)
+    secrets, offset = _secrets_in(line), 0
+    for word in words:
+        length = len(word.value)
+        inside = [(start - offset, min(end - offset, length)) for start, end in secrets if 0 <= start - offset < length]
+        _mark(word, [*inside, *_secrets_in(word.value)], scripts)
+        offset += length + 1
+
+
+def mark_text(text: Str, scripts: Sequence[Str], name: str = "") -> None:
+    """Mark the credentials in a written text, or in the value of the variable `name`."""
+    prefix = f"{name}=" if name else ""
+    secrets = find_secrets(prefix + text.value)
+    _mark(text, [(start - len(prefix), end - len(prefix)) for start, end in secrets if start >= len(prefix)], scripts)
+
+
+def _mark(text: Str, secrets: Iterable[tuple[int, int]], scripts: Sequence[Str]) -> None:
+    for start, end in secrets:
+        for piece in text.cut(start, end).pieces:
+            if not MARKER.search(piece.text) and not mark_written(
+                piece.text, piece.source.text, piece.start, piece.end
+            ):
+                texts = {piece.source.text, *(script.pieces[0].source.text for script in scripts)}
+                mark_value(piece.text, texts)
+                mark_value(piece.text.partition(":")[2], texts)

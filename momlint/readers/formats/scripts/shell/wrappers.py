@@ -8,9 +8,8 @@ from collections.abc import Sequence
 
 from momlint.readers.formats.scripts.shell.assignments import ASSIGNMENT, assign
 from momlint.readers.formats.scripts.shell.builtins import copy, destination
-from momlint.readers.formats.scripts.shell.disk import REMOTE
 from momlint.readers.formats.scripts.shell.options import CommandOptions
-from momlint.readers.formats.scripts.shell.state import CommandTarget, Shell, ShellState
+from momlint.readers.formats.scripts.shell.state import REMOTE, CommandTarget, Shell, ShellState
 from momlint.readers.formats.scripts.shell.strings import MARKER, Str
 
 #: The number of operands before the command of each wrapper.

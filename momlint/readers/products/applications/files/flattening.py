@@ -201,7 +201,7 @@ def _ini(source: PackagingFile) -> list[Document]:
 
 
 def _env(source: PackagingFile) -> list[Document]:
-    from momlint.readers.formats.compose.env_files import read_env
+    from momlint.readers.formats.compose.variables import read_env
 
     return [{name: value.sourced() for name, value in read_env(source, {}, []).items()}]
 

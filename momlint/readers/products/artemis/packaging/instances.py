@@ -22,11 +22,11 @@ from momlint.readers.formats.known_products import Products
 from momlint.readers.formats.model import Project, Service
 from momlint.readers.formats.scripts.launches import BrokerLaunch
 from momlint.readers.formats.scripts.leftovers import copied_file
-from momlint.readers.formats.scripts.overlay import moved, overlay
-from momlint.readers.formats.scripts.reduction import words_of
+from momlint.readers.formats.scripts.runs import moved, overlay
 from momlint.readers.formats.scripts.shell.instances import is_first_start
 from momlint.readers.formats.scripts.shell.state import ProgramCall, Shell
 from momlint.readers.formats.scripts.shell.strings import MARKER, Str, visible
+from momlint.readers.formats.scripts.startup import words_of
 from momlint.readers.products.artemis.packaging import GENERATOR
 from momlint.readers.products.artemis.packaging.creation import Creation, creation, release, started_folder
 

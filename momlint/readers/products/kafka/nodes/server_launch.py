@@ -19,7 +19,7 @@ from momlint.base.loading import load
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem, Related, Severity
 from momlint.model.network.model import Node
-from momlint.readers.formats.compose.interpolation import interpolate
+from momlint.readers.formats.compose.variables import interpolate
 from momlint.readers.formats.containers import ApiRequest, Container, commands_of
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.context import ReaderContext

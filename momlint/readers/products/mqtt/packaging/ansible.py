@@ -6,7 +6,7 @@ import posixpath
 import re
 from collections.abc import Sequence
 
-from momlint.readers.formats.ansible.model import Installed
+from momlint.readers.formats.ansible.tasks import Installed
 from momlint.source.jinja.rendering import OutputPiece
 
 

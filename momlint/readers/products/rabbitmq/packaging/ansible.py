@@ -7,7 +7,7 @@ import re
 from typing import Any
 
 from momlint.base.phrasing import phrase
-from momlint.readers.formats.ansible.model import Task, undecided
+from momlint.readers.formats.ansible.tasks import Task, undecided
 from momlint.readers.formats.containers import ApiRequest
 from momlint.readers.products.rabbitmq.packaging.api import unknown_permission
 from momlint.source.jinja.filters import to_bool
