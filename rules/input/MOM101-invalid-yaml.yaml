@@ -8,7 +8,7 @@ reported_by:
   - readers/products/config_tree.py
   - readers/products/kafka/mirrors/connect.py
   - readers/products/mqtt/hocon_syntax.py
-  - readers/products/rabbitmq/syntax/json_syntax.py
+  - readers/products/rabbitmq/syntax/json_objects.py
   - readers/products/xml_syntax.py
   - source/decoding.py
   - source/yaml_errors.py

@@ -24,12 +24,12 @@ reported_by:
   - readers/products/mqtt/emqx_bridges.py
   - readers/products/mqtt/emqx_rules.py
   - readers/products/mqtt/mosquitto.py
-  - readers/products/nats/authorization.py
+  - readers/products/nats/jetstream/consumers.py
   - readers/products/nats/jetstream/placement.py
-  - readers/products/nats/jetstream/readers.py
+  - readers/products/nats/reader.py
   - readers/products/rabbitmq/exchanges/undeclared.py
-  - readers/products/rabbitmq/packaging/cluster_references.py
-  - readers/products/rabbitmq/packaging/misspelt_vhosts.py
+  - readers/products/rabbitmq/packaging/operator_validation.py
+  - readers/products/rabbitmq/packaging/topology_operator.py
   - readers/products/refused_links.py
 traits:
   invalidates_correction: true

@@ -15,7 +15,7 @@ reported_by:
   - readers/products/kafka/mirrors/connect.py
   - readers/products/mqtt/emqx_rules.py
   - readers/products/rabbitmq/exchanges/contradictions.py
-  - readers/products/rabbitmq/exchanges/losses.py
+  - readers/products/rabbitmq/exchanges/dead_letters.py
 traits:
   has_bridged_fix: true
 verdict:

@@ -29,12 +29,11 @@ reported_by:
   - readers/products/mqtt/mosquitto_validation.py
   - readers/products/nats/accounts.py
   - readers/products/nats/jetstream/refusals.py
-  - readers/products/nats/jetstream/refused_commands.py
   - readers/products/nats/reader.py
-  - readers/products/rabbitmq/nodes/setting_checks.py
-  - readers/products/rabbitmq/objects/release_limits.py
-  - readers/products/rabbitmq/objects/required_keys.py
+  - readers/products/rabbitmq/nodes/starting.py
+  - readers/products/rabbitmq/objects/refusals.py
   - readers/products/rabbitmq/objects/settings.py
+  - readers/products/rabbitmq/objects/store.py
   - readers/products/rabbitmq/reading/definitions.py
   - readers/products/rabbitmq/reading/shovels.py
   - readers/products/rabbitmq/reading/uris.py

@@ -7,7 +7,7 @@ file: broker.definitions.json
 reported_by:
   - readers/products/aws/link_checks.py
   - readers/products/aws/losses/refusals.py
-  - readers/products/rabbitmq/reading/policies.py
+  - readers/products/rabbitmq/reading/federation.py
 verdict:
   fault: configuration error
   doubts: [delivery, forbidden-delivery, internal-routing]

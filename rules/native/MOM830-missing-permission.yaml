@@ -7,7 +7,7 @@ file: mosquitto.conf
 reported_by:
   - readers/checks/applications.py
   - readers/checks/hops/access.py
-  - readers/products/rabbitmq/packaging/idle_users.py
+  - readers/products/rabbitmq/packaging/operator_validation.py
 traits:
   may_repeat_broken_connection: true
 verdict:

@@ -8,7 +8,7 @@ reported_by:
   - readers/checks/find_unreachable_ports.py
   - readers/checks/hops/starting.py
   - readers/formats/kubernetes/admission/member_names.py
-  - readers/products/rabbitmq/clustering/restarting.py
+  - readers/products/rabbitmq/clustering/forming.py
 traits:
   may_repeat_broken_connection: true
 verdict:

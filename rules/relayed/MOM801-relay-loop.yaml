@@ -5,7 +5,7 @@ severity: error
 since: "0.1.0"
 reported_by:
   - readers/products/aws/chains.py
-  - readers/products/nats/leaf_faults.py
+  - readers/products/nats/link_faults.py
   - rules/bridged/loops/findings.py
 traits:
   reports_bridged_loop: true

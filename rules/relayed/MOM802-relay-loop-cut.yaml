@@ -4,7 +4,7 @@ title: Only the broker's loop prevention stops a cycle
 severity: warning
 since: "0.1.0"
 reported_by:
-  - readers/products/nats/leaf_faults.py
+  - readers/products/nats/link_faults.py
   - rules/bridged/loops/findings.py
 traits:
   symptoms: [excess]

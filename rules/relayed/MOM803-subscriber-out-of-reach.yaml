@@ -15,7 +15,7 @@ reported_by:
   - readers/products/aws/link_checks.py
   - readers/products/aws/losses/dropped_messages.py
   - readers/products/rabbitmq/linking/cluster_names.py
-  - readers/products/rabbitmq/linking/queue_delivery.py
+  - readers/products/rabbitmq/linking/queues.py
   - rules/bridged/deliveries/clients.py
   - rules/bridged/deliveries/never.py
   - rules/bridged/deliveries/requirements.py

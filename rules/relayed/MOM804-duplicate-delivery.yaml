@@ -8,7 +8,7 @@ reported_by:
   - readers/products/activemq/links.py
   - readers/products/activemq/virtual_destinations.py
   - readers/products/nats/accounts.py
-  - readers/products/rabbitmq/exchanges/retries.py
+  - readers/products/rabbitmq/exchanges/dead_letters.py
   - rules/bridged/loops/findings.py
   - rules/bridged/loops/stage.py
 traits:

@@ -23,7 +23,7 @@ reported_by:
   - readers/products/nats/jetstream/routes.py
   - readers/products/rabbitmq/objects/bindings.py
   - readers/products/rabbitmq/objects/settings.py
-  - readers/products/rabbitmq/reading/policies.py
+  - readers/products/rabbitmq/reading/federation.py
   - rules/bridged/filters.py
 traits:
   must_hold_in_every_slice: true

@@ -9,7 +9,7 @@ import nats
 import pytest
 
 from momlint.base.versions import parse_version
-from momlint.readers.products.nats.size_limits import checks_leaf_messages
+from momlint.readers.products.nats.limits import checks_leaf_messages
 from tests.brokers.activemq import driver
 from tests.brokers.nats import nats_version
 from tests.brokers.processes import program, running

@@ -7,7 +7,7 @@ from urllib.error import HTTPError
 
 import pytest
 
-from momlint.readers.products.rabbitmq.objects.required_keys import REQUIRED
+from momlint.readers.products.rabbitmq.objects.store import REQUIRED
 from tests.brokers.rabbitmq import server
 from tests.brokers.rabbitmq_clients import compare, compare_mqtt
 from tests.readers.products.rabbitmq.scenarios import (

@@ -6,7 +6,7 @@ from tests.recipes.copied_source import CopiedSource
 from tests.support.evidence import compose
 from tests.support.repositories import write
 
-READER = "momlint/readers/products/nats/authorization.py"
+READER = "momlint/readers/products/nats/reader.py"
 NEXT_LINE = '    name, server = known_text(root.get("no_auth_user")), accounts.server\n'
 CHECK = """\
     if (title := known_text(root.get("server_name"))) and title.text == "reserved":

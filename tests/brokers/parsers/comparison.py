@@ -14,7 +14,7 @@ from momlint.findings import Severity
 from momlint.readers.formats.containers import Container
 from momlint.readers.products.catalogues import catalogue_of
 from momlint.readers.products.context import ReaderContext
-from momlint.readers.products.nats.schema import keys_in
+from momlint.readers.products.nats.validation import keys_in
 from momlint.readers.products.reading import read_config, read_container
 from momlint.source.decoding import decode
 from momlint.source.files import File

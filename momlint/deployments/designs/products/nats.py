@@ -19,7 +19,7 @@ from momlint.model.facts import nats_settings as facts
 from momlint.model.topology.covering import covers
 from momlint.plan.design import OPERATOR
 from momlint.plan.nats.plan import NatsPlan
-from momlint.readers.products.nats.client_rights import maps_client_certificates
+from momlint.readers.products.nats.applications import maps_client_certificates
 
 
 def differences(sides: Sides) -> Iterator[Difference]:

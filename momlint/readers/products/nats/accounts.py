@@ -23,7 +23,7 @@ from momlint.readers.products.nats.mappings import read_mappings
 from momlint.readers.products.nats.permissions import UNKNOWN, read_permissions
 from momlint.readers.products.nats.server import NatsUser, allows_leaf, require_jwt, server_of
 from momlint.readers.products.nats.subjects import collide, covers, renaming
-from momlint.readers.products.nats.values import list_of, maps_of, text_of, tokens_of
+from momlint.readers.products.nats.syntax import list_of, maps_of, text_of, tokens_of
 from momlint.readers.products.refused_links import report_missing
 from momlint.readers.products.settings import NOT_MODELLED, refuse, widest_filter
 from momlint.source.gaps import Effect

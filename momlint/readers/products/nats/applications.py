@@ -1,30 +1,35 @@
-"""Describes the account of an application at a NATS server, and the subjects that it may use there.
+"""Lists what any client may do in an account of a NATS server, whichever user it is.
+
+Describes the account of an application at a NATS server, and the subjects that it may use there.
 
 The application checks call the function that `accounts` returns. `_Listener` finds the user of a client session and
 reads its permissions. `_Rights` then compares each subject that the application uses with them.
+
+Evaluates the subscribe permissions that name a queue group after their subject, such as ``orders.* workers``.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from functools import cache, partial
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, TypeAlias
 
 from momlint.base.phrasing import phrase
 from momlint.model.facts.clients import ClientGrant, Direction
 from momlint.model.network.applications import Account, ApplicationUse, ClientSession
 from momlint.model.network.broker import Broker
 from momlint.model.network.clusters import location_of
+from momlint.model.network.locations import Token
 from momlint.model.network.network import Network
 from momlint.model.network.passwords import PlainPassword
-from momlint.model.network.rights import Grant, Login, RequiredRight
+from momlint.model.network.rights import ClientRights, Grant, Login, RequiredRight
 from momlint.readers.products.config_tree import ConfigEntry
 from momlint.readers.products.nats.clients import has_own_mqtt_login, subjects_of, user_of
+from momlint.readers.products.nats.listeners import UserLists
 from momlint.readers.products.nats.permissions import Permissions, SubjectRule, read_permissions
-from momlint.readers.products.nats.queue_groups import Groups, has_groups, subscribe_grants
-from momlint.readers.products.nats.server import NatsUser, SubjectMappings, server_of
+from momlint.readers.products.nats.server import LEAF, LEAF_OVER_WEBSOCKET, NatsUser, SubjectMappings, server_of
 from momlint.readers.products.nats.stated_values import StatedValues
-from momlint.readers.products.nats.subjects import SYNTAX, covers, intersection, is_wild, matches_literally
+from momlint.readers.products.nats.subjects import SYNTAX, collide, covers, intersection, is_wild, matches_literally
 from momlint.readers.products.topic_rights import TopicRight, topic_of, topology_filters
 
 #: The requests that create a consumer or fetch stored messages, without and with a JetStream domain.
@@ -33,6 +38,55 @@ _FETCHING: Final = tuple(
 )
 #: Stands for every user name that a server does not list.
 _UNLISTED: Final = " "
+
+#: The queue groups that a client names. None stands for an unknown name.
+Groups: TypeAlias = tuple[str | None, ...]
+
+
+def client_rights(network: Network) -> Callable[[Broker, str], ClientRights | None]:
+    """Return the function that describes an account. Its result is None unless the files show all its users."""
+    has_streams = may_have_streams(network)
+    return lambda broker, key: _rights(broker, key, has_streams=has_streams)
+
+
+def _rights(broker: Broker, account: str, *, has_streams: bool) -> ClientRights | None:
+    server, values = server_of(broker), StatedValues(broker)
+    # A mapping renames a subject before the server checks the permission.
+    if not values.is_whole or account in server.mappings or server.ports.keys() & {"mqtt", "websocket"}:
+        return None
+    lists = UserLists(server, values)
+    users = lists.of_certificates() if server.maps_client_certificates else lists.of_clients(server.settings)
+    if users is None or users.at is None or users.admits_any_user or users.has_unread_users or not users.is_complete:
+        return None
+    if not users.users.keys() <= server.client_users.keys() or (users.admits_anonymous and not server.client_default):
+        return None
+    logins = [
+        name
+        for name, user in users.users.items()
+        if server.client_users[name].account in (account, account or "$G")
+        and not (user.services and user.services <= {LEAF, LEAF_OVER_WEBSOCKET})
+    ]
+    if not logins:
+        return None  # The account may only pass messages on.
+
+    @cache
+    def grants(name: str, direction: Direction) -> tuple[Grant, ...]:
+        permissions = read_permissions(server.permission_entries.get(name), of_client=True)
+        writing = permissions.publish.grants("publish")
+        if direction == "writes":
+            return writing
+        # A consumer delivers any stored subject to an inbox, and a queue group only narrows a permission.
+        if (has_streams and may_fetch(writing)) or any(" " in text for text, _ in permissions.subscribe.deny):
+            return SubjectRule().grants("subscribe")
+        reading = permissions.subscribe.grants("subscribe")
+        return tuple(grant._replace(pattern=(grant.pattern or "").partition(" ")[0]) for grant in reading)
+
+    return ClientRights(users.at, logins, grants, SYNTAX)
+
+
+def maps_client_certificates(broker: Broker) -> bool:
+    """Return whether a server takes the user of each client from its certificate."""
+    return broker.kind == "nats" and server_of(broker).maps_client_certificates
 
 
 def accounts(network: Network) -> Callable[[Broker, ClientSession], Account | None]:
@@ -184,3 +238,52 @@ def may_fetch(writing: tuple[Grant, ...]) -> bool:
     allowed = [grant.pattern or "" for grant in writing if grant.allows]
     requests = (intersection(subject, api) for subject in allowed for api in _FETCHING)
     return any(request and not any(covers(denial, request) for denial in denied) for request in requests)
+
+
+class _Entry(NamedTuple):
+    subject: str
+    group: str
+
+    def fits(self, group: str | None) -> bool:
+        return group is not None and covers(self.group, group)
+
+    def may_fit(self, groups: Groups) -> bool:
+        return any(group is None or self.fits(group) for group in groups)
+
+
+def has_groups(rule: SubjectRule) -> bool:
+    """Return whether a rule depends on the subscriber's queue group."""
+    return any(len(token.text.split()) > 1 for token in (*(rule.allow or ()), *rule.deny))
+
+
+def subscribe_grants(rule: SubjectRule, groups: Groups) -> tuple[tuple[Grant, ...], tuple[Grant, ...]]:
+    """Return the grants that a client certainly has, and those that it may have.
+
+    The first hold in all its `groups`. The second hold with some group or without one. A client that names no group may
+    have any in its code.
+    """
+    allowed, allowed_in_group = ([">"], []) if rule.allow is None else _split(rule.allow)
+    denied, denied_in_group = _split(rule.deny)
+    fitting = [entry for entry in allowed_in_group if groups and all(map(entry.fits, groups))]
+    # An allowed entry for other groups takes the subject away from a subscriber that has a group.
+    others = [entry for entry in allowed_in_group if groups and entry not in fitting]
+    certain_grants = (
+        *_grants([*denied, *(entry.subject for entry in denied_in_group if entry.may_fit(groups))], allows=False),
+        *_grants([entry.subject for entry in fitting], allows=True),
+        *_grants([entry.subject for entry in others], allows=False),
+        *_grants(allowed, allows=True),
+    )
+    # In 2.9.10, a denial for one group lifts a plain denial for all other groups.
+    always_denied = [text for text in denied if not any(collide(text, entry.subject) for entry in denied_in_group)]
+    possible = [entry.subject for entry in allowed_in_group if not groups or entry.may_fit(groups)]
+    return certain_grants, (*_grants(always_denied, allows=False), *_grants([*possible, *allowed], allows=True))
+
+
+def _split(tokens: tuple[Token, ...]) -> tuple[list[str], list[_Entry]]:
+    """Return the subjects without a group, and the entries with one."""
+    entries = [token.text.split() for token in tokens]
+    return [words[0] for words in entries if len(words) == 1], [_Entry(*words) for words in entries if len(words) > 1]
+
+
+def _grants(subjects: list[str], *, allows: bool) -> list[Grant]:
+    return [Grant("subscribe", subject, allows) for subject in subjects]

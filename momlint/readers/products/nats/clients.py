@@ -13,7 +13,7 @@ from momlint.readers.products.linker import Linker
 from momlint.readers.products.nats.permissions import UNKNOWN, UNRESTRICTED, SubjectRule
 from momlint.readers.products.nats.server import NatsServer, NatsUser, server_of
 from momlint.readers.products.nats.subjects import collide, covers, is_valid
-from momlint.readers.products.nats.values import block_of
+from momlint.readers.products.nats.syntax import block_of
 from momlint.source.placeholders import unknown_names
 
 _LISTENERS = {"nats": ("client", "client advertised", "websocket", "websocket advertised"), "mqtt": ("mqtt",)}

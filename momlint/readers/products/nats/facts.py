@@ -19,7 +19,7 @@ from momlint.model.network.facts import (
     UnknownFacts,
 )
 from momlint.model.network.network import Network
-from momlint.readers.products.nats.jetstream.stores import replicas_of
+from momlint.readers.products.nats.jetstream.clusters import replicas_of
 from momlint.readers.products.nats.permissions import SubjectRule, read_permissions
 from momlint.readers.products.nats.server import server_of
 from momlint.readers.products.nats.streams import Stream

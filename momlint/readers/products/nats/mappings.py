@@ -19,7 +19,7 @@ from momlint.readers.products.nats.meshes import Meshes, RouteHandle
 from momlint.readers.products.nats.permissions import MAX_SUBJECTS, reachable
 from momlint.readers.products.nats.server import SubjectMappings, server_of
 from momlint.readers.products.nats.subjects import collide, covers, intersection, mapping_fault, renaming
-from momlint.readers.products.nats.values import known_text, list_of, tokens_of
+from momlint.readers.products.nats.syntax import known_text, list_of, tokens_of
 from momlint.readers.products.settings import NOT_MODELLED
 
 

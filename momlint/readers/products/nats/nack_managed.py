@@ -9,7 +9,7 @@ from momlint.base.shell_words import shell_command
 from momlint.model.network.broker import Broker
 from momlint.readers.formats.model import CustomResource
 from momlint.readers.products.managed import BrokerData, ManagedResource, as_boolean, spec_field, value_at
-from momlint.readers.products.nats.jetstream.quantities import seconds_of
+from momlint.readers.products.nats.jetstream.limits import seconds_of
 from momlint.readers.products.nats.server import server_of
 from momlint.source.values import walk
 

@@ -19,7 +19,7 @@ from momlint.readers.products.nats.subjects import (
     matches_literally,
     reaches_into,
 )
-from momlint.readers.products.nats.values import is_on, tokens_of
+from momlint.readers.products.nats.syntax import is_on, tokens_of
 from momlint.source.placeholders import unknown_names
 
 #: The largest number of subjects in one set of permissions or mappings that momlint evaluates.

@@ -1,4 +1,7 @@
-"""The settings of one nats-server that are needed to link it to other servers."""
+"""The settings of one nats-server that are needed to link it to other servers.
+
+What a packaging tells the reader about a server, besides its files.
+"""
 
 from __future__ import annotations
 
@@ -20,10 +23,11 @@ from momlint.readers.products.certificates import CertificateName
 from momlint.readers.products.config_tree import ConfigEntry, Map
 from momlint.readers.products.nats.certificate_users import mapped_user
 from momlint.readers.products.nats.permissions import UNRESTRICTED, Permissions
-from momlint.readers.products.nats.values import block_of
+from momlint.readers.products.nats.syntax import block_of
 
 if TYPE_CHECKING:
     from momlint.readers.products.nats.streams import Stream
+
 
 #: The services of leaf node connections; see `momlint.model.network.hop_facts.Connection`.
 LEAF: Final = "leafnodes"
@@ -258,3 +262,7 @@ def core_durability() -> Durability:
     """Return the durability of a route, gateway or leaf node connection."""
     advice = "copy the subjects with a JetStream source or mirror, and require them in that stream"
     return Durability("lost", phrase("core-nats"), advice, is_absent=True)
+
+
+class WholeConfiguration(NamedTuple):
+    """In `Container.declared`, says that a configuration from a chart's values has all its logins and TLS settings."""

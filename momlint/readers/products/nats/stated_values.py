@@ -18,7 +18,7 @@ from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.config_tree import ConfigEntry, ConfigScalar, Map
 from momlint.readers.products.container_files import is_stand_in
 from momlint.readers.products.nats.server import server_of
-from momlint.readers.products.nats.values import block_of
+from momlint.readers.products.nats.syntax import block_of
 from momlint.readers.products.templates import hide, reveal
 from momlint.source.placeholders import TAG, unknown_names
 

@@ -3,12 +3,14 @@
 An entry is ``key value``, ``key: value`` or ``key = value``. Commas or line breaks separate the entries of maps and
 lists. ``#`` and ``//`` start comments. ``(`` starts a block string, which ends with ``)`` on its own line. ``$NAME``
 refers to the key NAME in the nearest enclosing map, or else to an environment variable.
+
+Looks up values in a parsed nats-server configuration.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Final
 
@@ -20,7 +22,7 @@ from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.settings import refuse
 from momlint.readers.products.templates import has_hidden, reveal
 from momlint.source.decoding import Text
-from momlint.source.placeholders import expand
+from momlint.source.placeholders import expand, unknown_names
 
 #: What may separate two entries or items: white space, commas, semicolons, ``# comments`` and ``// comments``.
 _BLANK: Final = re.compile(r"(?:[ \t\r\n,;]|#[^\n]*|//[^\n]*)+")
@@ -276,3 +278,60 @@ def _relocate(value: Value, at: At) -> None:
     elif isinstance(value, Items):
         for item in value.values:
             _relocate(item, at)
+
+
+def text_of(entry: ConfigEntry | None) -> Token | None:
+    """Return an entry's value if it is a non-empty scalar."""
+    if entry is None or not isinstance(entry.value, ConfigScalar) or not entry.value.text:
+        return None
+    return Token(entry.value.text, entry.value.at)
+
+
+def known_text(entry: ConfigEntry | None) -> Token | None:
+    """Return an entry's value if it is a non-empty scalar without a placeholder."""
+    token = text_of(entry)
+    return None if token is None or unknown_names(token.text) else token
+
+
+def list_of(entry: ConfigEntry | None) -> list[Value]:
+    """Return the items of a list. A single value counts as a list of one."""
+    if entry is None:
+        return []
+    return list(entry.value.values) if isinstance(entry.value, Items) else [entry.value]
+
+
+def tokens_of(entry: ConfigEntry | None) -> list[Token]:
+    """Return the scalars in a list."""
+    return [Token(value.text, value.at) for value in list_of(entry) if isinstance(value, ConfigScalar)]
+
+
+def maps_of(broker: BrokerBuilder, entry: ConfigEntry | None) -> Iterator[Map]:
+    """Yield the maps in an entry, and report every other value as unread."""
+    if entry is None:
+        return
+    for value in list_of(entry):
+        if isinstance(value, Map):
+            yield value
+        elif not (
+            isinstance(value, ConfigScalar)
+            and broker.is_unknown(value.text, value.at, phrase("setting", key=entry.key))
+        ):
+            broker.incomplete(value.at, phrase("value-not-read", key=entry.key), "write a map in braces")
+
+
+def block_of(parent: Map, *names: str) -> Map:
+    """Return the map under one of these keys, or an empty map."""
+    entry = parent.get(*names)
+    return entry.value if entry is not None and isinstance(entry.value, Map) else Map(parent.at)
+
+
+def is_on(entry: ConfigEntry | None) -> bool:
+    """Return whether a setting is present and not switched off."""
+    value = text_of(entry)
+    return entry is not None and (value is None or value.text.lower() not in ("false", "off", "no"))
+
+
+def enables_jetstream(entry: ConfigEntry | None) -> bool:
+    """Return whether a ``jetstream`` setting is present and not switched off."""
+    value = text_of(entry)
+    return is_on(entry) and not (value and value.text.lower().startswith("disable"))

@@ -1,22 +1,49 @@
-"""Reports the settings that ``nats-server -t`` refuses (MOM813), and those that momlint does not model (MOM816)."""
+"""Reports the settings that ``nats-server -t`` refuses (MOM813), and those that momlint does not model (MOM816).
+
+Matches the values of nats-server's format with the types in ``catalogues/nats.json``.
+
+The catalogue names a setting ``SECTION.KEY``. The type ``{name}`` is a map with the settings of that section, and
+``[name]`` is a list of that type. The pattern of any other type sees a string in double quotes, even if the file has
+none, because the server distinguishes ``1`` from ``"1"``.
+"""
 
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
+from typing import Final
 
 from momlint.base.phrasing import phrase
 from momlint.base.versions import Version, parse_version
 from momlint.model.network.locations import At
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.catalogues import ValueType, catalogue_of
-from momlint.readers.products.catalogues.checking import fault_of, nearest_name
+from momlint.readers.products.catalogues.checking import expectation, fault_of, nearest_name
 from momlint.readers.products.config_tree import ConfigEntry, ConfigScalar, Items, Map, Value
-from momlint.readers.products.nats import schema
-from momlint.readers.products.nats.subjects import mapping_fault
-from momlint.readers.products.nats.values import block_of, is_on, known_text, list_of, tokens_of
+from momlint.readers.products.nats.subjects import is_valid, is_wild, mapping_fault
+from momlint.readers.products.nats.syntax import block_of, is_on, known_text, list_of, tokens_of
 from momlint.readers.products.settings import MAX_UNKNOWN, refuse, report_unknown_setting
 from momlint.readers.products.support import support_of
 from momlint.source.placeholders import unknown_names
+
+#: The starts of the names of the types that are maps.
+_MAPS: Final = ("{", "map", "accounts")
+_NUMBER_OR_BOOLEAN: Final = re.compile(r"(?i)-?[0-9]+(?:[kmgtpe][bi]*|\.[0-9]+)?|true|false|on|off|yes|no")
+
+#: A map needs one key from each group.
+REQUIRED: Final = {
+    "user": ("user username nkey",),
+    "import_source": ("account", "subject"),
+    "mapping": ("dest destination", "weight"),
+}
+#: A map may have keys from only one group.
+EXCLUSIVE: Final = {
+    "authorization": ("user username", "users", "token"),
+    "user": ("nkey", "user username pass password"),
+    "export": ("stream", "service"),
+    "import": ("stream", "service"),
+    "remote": ("creds credentials", "nkey seed"),
+}
 
 
 def assumed(version: Version) -> str:
@@ -99,7 +126,7 @@ class _Validator:
         if not self.is_new(entry.key_at):
             return
         key = entry.key[:80]
-        similar = nearest_name(key, schema.keys_in(section), 0.75)
+        similar = nearest_name(key, keys_in(section), 0.75)
         help_ = f"did you mean `{similar}`?" if similar else ""
         if self.version.numbers[:2] > parse_version(self.support.current, "").numbers:
             message = phrase("unknown-nats-setting", current=self.support.current, key=key)
@@ -115,12 +142,12 @@ class _Validator:
         if (id(value), types) in self.checked or (isinstance(value, ConfigScalar) and unknown_names(value.text)):
             return
         self.checked.add((id(value), types))
-        kind = next((value_type.name for value_type in types if schema.fits(value, value_type)), None)
+        kind = next((value_type.name for value_type in types if fits(value, value_type)), None)
         if kind is None:
             clause = f"; {assumed(self.version)}" if types[0].name == "name" else ""
-            self.refuse(value.at, phrase("invalid-value", key=key), f"write {schema.expected(types)}{clause}")
+            self.refuse(value.at, phrase("invalid-value", key=key), f"write {expected(types)}{clause}")
         elif isinstance(value, Items):
-            item_types = schema.types_named(kind[1:-1])
+            item_types = types_named(kind[1:-1])
             for item in value.values:
                 self.value(item, item_types, key)
         elif isinstance(value, Map) and kind[0] == "{":
@@ -136,11 +163,11 @@ class _Validator:
         if entry.key == "$G":
             self.refuse(entry.key_at, phrase("reserved-account"), "choose another name")
         elif entry.key not in self.used and (self.is_strict or isinstance(entry.value, Map)):
-            self.value(entry.value, schema.types_named("{account}"), "accounts")
+            self.value(entry.value, types_named("{account}"), "accounts")
 
     def mapping(self, entry: ConfigEntry) -> None:
         """Check the destinations of a subject mapping. The weights for each cluster may add up to at most 100."""
-        self.value(entry.value, schema.types_named("string", "{mapping}", "[{mapping}]"), "mappings")
+        self.value(entry.value, types_named("string", "{mapping}", "[{mapping}]"), "mappings")
         weights: dict[str, int] = {}
         for destination in list_of(entry):
             target = known_text(destination.get("dest", "destination") if isinstance(destination, Map) else entry)
@@ -158,10 +185,10 @@ class _Validator:
 
         Also report ``users`` or ``token`` in the ``authorization`` of a cluster or a gateway.
         """
-        for group in map(str.split, schema.REQUIRED.get(section, ())):
+        for group in map(str.split, REQUIRED.get(section, ())):
             if block.get(*group) is None:
                 self.refuse(block.at, phrase("entry-lacks-key", key=group[0]), f"add `{group[0]}`")
-        entries = (block.get(*group.split()) for group in schema.EXCLUSIVE.get(section, ()))
+        entries = (block.get(*group.split()) for group in EXCLUSIVE.get(section, ()))
         present = [
             candidate
             for candidate in entries
@@ -203,3 +230,37 @@ class _Validator:
 def _effective(block: Map) -> list[ConfigEntry]:
     """Return the entries that no later entry replaces."""
     return list({entry.key: entry for entry in block.entries}.values())
+
+
+def types_named(*names: str) -> tuple[ValueType, ...]:
+    """Return types of the catalogue."""
+    return tuple(map(catalogue_of("nats").value_type, names))
+
+
+def keys_in(section: str) -> list[str]:
+    """Return the keys that a section has in any release."""
+    return [name.partition(".")[2] for name in catalogue_of("nats").names() if name.startswith(f"{section}.")]
+
+
+def fits(value: Value, value_type: ValueType) -> bool:
+    """Return whether a value has a type. The content of a map or a list is not checked."""
+    name = value_type.name
+    if isinstance(value, Items):
+        return name.startswith("[")
+    if isinstance(value, Map):
+        return name.startswith(_MAPS)
+    is_string = value.quoted or not _NUMBER_OR_BOOLEAN.fullmatch(value.text)
+    if name.startswith(("[", *_MAPS)) or not value_type.accepts(f'"{value.text}"' if is_string else value.text):
+        return False
+    if name == "subject":
+        return is_valid(value.text.partition(" ")[0])  # A queue group may follow.
+    return name != "prefix" or not is_wild(value.text)
+
+
+def expected(types: Iterable[ValueType]) -> str:
+    """Describe the valid values, to follow the word "write"."""
+    described = []
+    for value_type in types:
+        structure = "a list in brackets" if value_type.name.startswith("[") else "a map in braces"
+        described.append(value_type._replace(expected=value_type.expected or structure))
+    return expectation(described)

@@ -19,19 +19,21 @@ from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.rabbitmq import RABBITMQ
 from momlint.readers.products.rabbitmq.access.certificate_logins import certificate_features, name_source
-from momlint.readers.products.rabbitmq.access.handshakes import frame_features, handshake_assumptions, with_mechanisms
-from momlint.readers.products.rabbitmq.access.listeners import add_listeners
+from momlint.readers.products.rabbitmq.access.listeners import (
+    add_listeners,
+    frame_features,
+    handshake_assumptions,
+    with_mechanisms,
+)
 from momlint.readers.products.rabbitmq.access.logins import default_administrator, mqtt_user_list, user_list
-from momlint.readers.products.rabbitmq.clustering.restarting import report_ordered_restart
+from momlint.readers.products.rabbitmq.clustering.forming import report_ordered_restart
 from momlint.readers.products.rabbitmq.model import AMQP, NodeSettings, RabbitInputs, rabbit
 from momlint.readers.products.rabbitmq.nodes.enabled_plugins import read_plugins
 from momlint.readers.products.rabbitmq.nodes.loading import EXPORT, Loading, find_definitions
 from momlint.readers.products.rabbitmq.nodes.node_config import NodeConfig
-from momlint.readers.products.rabbitmq.nodes.node_facts import read_facts
-from momlint.readers.products.rabbitmq.nodes.node_identity import read_identity
-from momlint.readers.products.rabbitmq.nodes.setting_checks import refused_settings
-from momlint.readers.products.rabbitmq.nodes.start_faults import start_faults
-from momlint.readers.products.rabbitmq.objects.deprecated_features import PERMIT, FeatureSettings
+from momlint.readers.products.rabbitmq.nodes.node_facts import read_facts, read_identity
+from momlint.readers.products.rabbitmq.nodes.starting import refused_settings, start_faults
+from momlint.readers.products.rabbitmq.objects.settings import PERMIT, FeatureSettings
 from momlint.readers.products.rabbitmq.objects.users import OTHER_RIGHTS
 from momlint.readers.products.rabbitmq.reader import load_inputs
 from momlint.readers.products.rabbitmq.reading.prerequisites import (

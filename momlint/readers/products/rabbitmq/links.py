@@ -14,12 +14,17 @@ from momlint.model.network.peers import Linked, Peers, Transfer
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.linker import Linker
 from momlint.readers.products.rabbitmq.exchanges.contradictions import check_queues, check_shovel_key
-from momlint.readers.products.rabbitmq.exchanges.losses import find_losses
+from momlint.readers.products.rabbitmq.exchanges.dead_letters import find_losses
 from momlint.readers.products.rabbitmq.exchanges.undeclared import check_binding_ends
-from momlint.readers.products.rabbitmq.linking.clients import admit_clients, attach_clients, reserve_internal_exchanges
+from momlint.readers.products.rabbitmq.linking.clients import (
+    ClusterRoutes,
+    admit_clients,
+    attach_clients,
+    crossing_route,
+    forget_crossing_addresses,
+    reserve_internal_exchanges,
+)
 from momlint.readers.products.rabbitmq.linking.cluster_names import check_cluster_names
-from momlint.readers.products.rabbitmq.linking.cluster_routes import ClusterRoutes
-from momlint.readers.products.rabbitmq.linking.crossings import crossing_route, forget_crossing_addresses
 from momlint.readers.products.rabbitmq.linking.denied_shovels import check_denied_shovels
 from momlint.readers.products.rabbitmq.linking.forwarding import Forwarding
 from momlint.readers.products.rabbitmq.linking.other_uris import report_other_uris
@@ -31,13 +36,19 @@ from momlint.readers.products.rabbitmq.linking.peers import (
     Wiring,
 )
 from momlint.readers.products.rabbitmq.linking.permissions import apply_permissions
-from momlint.readers.products.rabbitmq.linking.queue_delivery import check_queue_delivery
-from momlint.readers.products.rabbitmq.linking.queues import check_federated_queues, merge_competing_shovels
-from momlint.readers.products.rabbitmq.linking.run_time import dead_letter_shovel_queues, federate_run_time_objects
+from momlint.readers.products.rabbitmq.linking.queues import (
+    check_federated_queues,
+    check_queue_delivery,
+    merge_competing_shovels,
+)
+from momlint.readers.products.rabbitmq.linking.run_time_objects import (
+    dead_letter_shovel_queues,
+    federate_run_time_objects,
+)
 from momlint.readers.products.rabbitmq.model import has_unread_packaging, rabbit
 from momlint.readers.products.rabbitmq.objects.bindings import check_bindings
 from momlint.readers.products.rabbitmq.reading.connections import add_connections
-from momlint.readers.products.rabbitmq.reading.policies import check_policies
+from momlint.readers.products.rabbitmq.reading.federation import check_policies
 from momlint.readers.products.rabbitmq.reading.prerequisites import add_link_prerequisites
 
 

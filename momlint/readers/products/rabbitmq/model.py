@@ -23,8 +23,7 @@ from momlint.readers.formats.containers import ApiRequest
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.rabbitmq.nodes.enabled_plugins import Plugins
-from momlint.readers.products.rabbitmq.nodes.node_facts import NodeFacts
-from momlint.readers.products.rabbitmq.nodes.node_identity import NodeIdentity
+from momlint.readers.products.rabbitmq.nodes.node_facts import NodeFacts, NodeIdentity
 from momlint.readers.products.rabbitmq.objects.declarations import (
     QueueReplication,
     RabbitDefinitions,
@@ -33,7 +32,7 @@ from momlint.readers.products.rabbitmq.objects.declarations import (
     Upstream,
     Vhost,
 )
-from momlint.readers.products.rabbitmq.objects.deprecated_features import Denial, FeatureSettings
+from momlint.readers.products.rabbitmq.objects.settings import Denial, FeatureSettings
 from momlint.source.files import File
 from momlint.source.gaps import is_unread
 from momlint.source.origin import Sourced

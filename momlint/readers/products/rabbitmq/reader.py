@@ -16,8 +16,7 @@ from momlint.readers.products.rabbitmq.objects.declarations import Vhost
 from momlint.readers.products.rabbitmq.reading.definitions import read_definitions
 from momlint.readers.products.rabbitmq.reading.federation import federate
 from momlint.readers.products.rabbitmq.reading.loose_files import broker_files, has_other_rights
-from momlint.readers.products.rabbitmq.reading.shovels import read_shovel
-from momlint.readers.products.rabbitmq.reading.static_shovels import read_static_shovels
+from momlint.readers.products.rabbitmq.reading.shovels import read_shovel, read_static_shovels
 from momlint.readers.products.text import read_text
 from momlint.source.files import File
 from momlint.source.placeholders import unknown_names

@@ -2,7 +2,7 @@
 
 import pytest
 
-from momlint.readers.products.nats import resolvers
+from momlint.readers.products.nats import operator_mode
 from tests.brokers.nats_jwts import credentials, jwt, key
 from tests.support.repositories import check, codes, run, verdict, write
 
@@ -72,7 +72,7 @@ def test_the_store_of_another_operator_is_not_used():
 
 
 def test_the_number_of_accounts_is_limited(monkeypatch):
-    monkeypatch.setattr(resolvers, "MAX_JWTS", 1)
+    monkeypatch.setattr(operator_mode, "MAX_JWTS", 1)
     write(DIRECTORY | {"jwt/AB.jwt": jwt("AB")})
     assert codes(check()) == ["MOM816 note"]
 

@@ -7,8 +7,7 @@ import re
 import pytest
 import yaml
 
-from momlint.readers.products.rabbitmq.syntax.name_index import PermissionNameIndex, PolicyPatternIndex
-from momlint.readers.products.rabbitmq.syntax.patterns import safe_pattern
+from momlint.readers.products.rabbitmq.syntax.patterns import PermissionNameIndex, PolicyPatternIndex, safe_pattern
 from tests.readers.products.rabbitmq.applications import client_hops, compose_files
 from tests.readers.products.rabbitmq.definitions import binding, exchange, queue
 from tests.readers.products.rabbitmq.objects import COMPLETE, member, operator_objects

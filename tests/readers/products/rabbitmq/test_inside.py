@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from momlint.readers.products.rabbitmq.objects.required_keys import REQUIRED
+from momlint.readers.products.rabbitmq.objects.store import REQUIRED
 from tests.readers.products.rabbitmq.definitions import binding, exchange, queue
 from tests.readers.products.rabbitmq.scenarios import (
     MIXED_POLICIES,

@@ -15,8 +15,7 @@ from momlint.readers.formats.containers import Container
 from momlint.readers.products.data_folders import FolderLayout, data_folder
 from momlint.readers.products.executable_launch import Startup
 from momlint.readers.products.nats.server import Hosting, NatsServer, server_of
-from momlint.readers.products.nats.syntax import References
-from momlint.readers.products.nats.values import block_of, text_of
+from momlint.readers.products.nats.syntax import References, block_of, text_of
 from momlint.source.origin import Sourced
 from momlint.source.values import Scalar
 

@@ -1,7 +1,11 @@
-"""Reads how many messages a stream keeps, and for how long. Zero and -1 mean no limit, which is also the default."""
+"""Reads how many messages a stream keeps, and for how long. Zero and -1 mean no limit, which is also the default.
+
+Reads the counts, sizes and durations of streams and their limits. Each function returns None for unknown text.
+"""
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from fractions import Fraction
 from typing import Final
@@ -12,13 +16,18 @@ from momlint.model.facts.queue_limits import Amount, ConfiguredLimit, LimitSetti
 from momlint.model.network.durability import lost_by
 from momlint.model.network.locations import Token
 from momlint.readers.products.builder import BrokerBuilder
-from momlint.readers.products.nats.jetstream.quantities import bytes_of, count_of, seconds_of
 from momlint.readers.products.nats.streams import Stream
 from momlint.source.values import Scalar
 
 _PER_SUBJECT: Final = LimitSetting("max_msgs_per_subject", None, "-1")
 #: The JSON form counts nanoseconds.
 _NANOSECONDS: Final = LimitSetting("max_age", None, "0", unit=(1, 10**9))
+
+#: Matches ``1024``, ``10GB`` and ``512 MiB``. The groups hold the number and the first letter of the optional
+#: multiplier.
+_SIZE: Final = re.compile(r"(?i)([0-9]{1,19}) ?(?:([kmgtpe])i?)?b?")
+_PERIOD: Final = re.compile(r"([0-9]{1,19}(?:\.[0-9]{1,9})?)(ms|[smhdw])")
+_SECONDS: Final = {"ms": 0.001, "s": 1, "m": 60, "h": 3_600, "d": 86_400, "w": 604_800}
 
 
 def limits_of(stream: Stream) -> QueueLimits | None:
@@ -72,3 +81,26 @@ def _limit(value: Scalar | None, name: str, amount_of: Callable[[str], Amount | 
         return None
     amount = amount_of(value.value)
     return None if amount == 0 else ConfiguredLimit(amount, name, (value.source.file, value.span))
+
+
+def count_of(text: str) -> int | None:
+    """Return a whole number. Negative numbers mean that there is no limit, so they give None."""
+    return int(text) if re.fullmatch(r"[0-9]{1,19}", text) else None
+
+
+def bytes_of(text: str, base: int) -> int | None:
+    """Return a size in bytes. The tools disagree on units such as ``G``, so the caller picks 1000 or 1024."""
+    match = _SIZE.fullmatch(text)
+    if match is None:
+        return None
+    exponent = "kmgtpe".index(match[2].lower()) + 1 if match[2] else 0
+    return int(int(match[1]) * base**exponent)
+
+
+def seconds_of(text: str) -> float | None:
+    """Return the seconds of a duration such as ``1h30m``. A plain number counts nanoseconds."""
+    if (nanoseconds := count_of(text)) is not None:
+        return nanoseconds / 1e9
+    if not text or _PERIOD.sub("", text):
+        return None
+    return sum(float(number) * _SECONDS[unit] for number, unit in _PERIOD.findall(text))

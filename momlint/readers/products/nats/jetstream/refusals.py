@@ -1,21 +1,37 @@
-"""Finds the streams that a server refuses to create. The conditions follow ``checkStreamCfg`` in its source."""
+"""Finds the streams that a server refuses to create. The conditions follow ``checkStreamCfg`` in its source.
+
+Finds the streams that need more than their servers provide: JetStream, replicas, storage or access.
+
+Indexes the streams that an account has accepted, so that a new stream is not compared with each of them.
+
+Reports a command that cannot connect to any of its servers to create a stream.
+"""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections import Counter
+from collections.abc import Iterator, Sequence
 from itertools import permutations
 
-from momlint.base.phrasing import phrase
+from momlint.base.phrasing import phrase, reason_of
 from momlint.base.versions import Version
-from momlint.readers.products.nats.jetstream.accepted import AcceptedStreams
+from momlint.readers.formats.containers import ClientCall
+from momlint.readers.products.builder import BrokerBuilder
+from momlint.readers.products.certificates import name_of_file
+from momlint.readers.products.config_tree import Map
+from momlint.readers.products.nats.certificate_users import mapped_user
+from momlint.readers.products.nats.clients import allows
+from momlint.readers.products.nats.jetstream.limits import bytes_of, count_of, seconds_of
 from momlint.readers.products.nats.jetstream.placement import Homes, PlacedStream
-from momlint.readers.products.nats.jetstream.provision import shortages
-from momlint.readers.products.nats.jetstream.quantities import count_of, seconds_of
 from momlint.readers.products.nats.jetstream.subject_index import SubjectIndex
-from momlint.readers.products.nats.server import server_of
+from momlint.readers.products.nats.listeners import UserLists
+from momlint.readers.products.nats.meshes import Meshes
+from momlint.readers.products.nats.server import NatsServer, server_of
+from momlint.readers.products.nats.stated_values import StatedValues
 from momlint.readers.products.nats.streams import MAX_REPLICAS, Refusal, Stream, StreamSource, Transform
 from momlint.readers.products.nats.subjects import collide, covers, is_valid, mapping_fault
+from momlint.readers.products.nats.syntax import block_of, enables_jetstream, is_on, known_text
 from momlint.source.placeholders import unknown_names
 from momlint.source.values import Scalar
 
@@ -24,6 +40,16 @@ _RESERVED = ("$JS.>", "$JSC.>", "$NRG.>", "$SYS.>")
 _EVENTS = ("$JS.EVENT.>", "$SYS.ACCOUNT.>")
 #: In seconds.
 _SHORTEST_WINDOW = 0.1
+
+#: The names of the limit on each kind of storage, in a server's ``jetstream`` block and in an account's.
+_SERVER_LIMITS = {
+    "memory": ("max_memory_store", "max_mem_store", "max_mem"),
+    "file": ("max_file_store", "max_file"),
+}
+_ACCOUNT_LIMITS = {
+    "memory": ("max_memory", "max_mem", "mem", "memory"),
+    "file": ("max_store", "max_file", "max_disk", "store", "disk"),
+}
 
 
 def is_refused(placed: PlacedStream, earlier: AcceptedStreams, homes: Homes) -> bool:
@@ -149,3 +175,205 @@ def _source(stream: Stream, source: StreamSource, version: Version) -> Iterator[
         if conflicts(wide.value, narrow.value):
             reason = phrase("stream-subjects-overlap", subject=narrow.value, other=wide.value)
             yield narrow, reason, "select each subject in one transform only"
+
+
+def shortages(placed: PlacedStream, earlier: AcceptedStreams, homes: Homes) -> Iterator[Refusal]:
+    """Yield what the servers certainly lack for a stream. The `earlier` streams of its account exist."""
+    stream, servers = placed.stream, homes.servers_with(placed.broker)
+    if stream.doubts or servers is None:
+        return
+    yield from _permission(placed)
+    if placed.account is None:
+        if _is_isolated(server_of(placed.broker)) and not server_of(placed.broker).has_jetstream:
+            yield stream.name, phrase("server-without-jetstream"), "add `jetstream {}`, or start the server with `-js`"
+        return
+    yield from _replicas(stream, servers, homes)
+    account = placed.account.key
+    if not any(_has_jetstream(server_of(broker), account) for broker in servers):
+        if not homes.forwards_api(placed.account):
+            reason = phrase("account-without-jetstream", account=account)
+            yield stream.name, reason, f"add `jetstream: enabled` to account `{account}`"
+        return
+    # Each server has its own copy of the limits, and any of them may hold the stream.
+    refusals = [[*_limits(stream, earlier, server_of(broker), account)] for broker in servers]
+    if all(refusals):
+        yield from refusals[0]
+
+
+def _is_isolated(server: NatsServer) -> bool:
+    """Return whether no other server can answer this one's clients."""
+    return not (server.routes or server.leaves or server.gateway_at or "leafnodes" in server.ports or server.cluster)
+
+
+def _permission(placed: PlacedStream) -> Iterator[Refusal]:
+    """Yield a refusal if the user may not publish the request that creates the stream."""
+    stream = placed.stream
+    user = server_of(placed.broker).client_users.get(stream.login)
+    subject = f"$JS.API.STREAM.CREATE.{placed.name}"
+    # A request to a named domain has another subject, which is not checked.
+    if user and user.permissions.is_known and not stream.domain and not allows(user.permissions.publish, subject):
+        reason = phrase("stream-creation-denied", subject=subject)
+        yield stream.name, reason, "allow the user to publish to `$JS.API.>`, or create the stream as another user"
+
+
+def _replicas(stream: Stream, servers: Sequence[BrokerBuilder], homes: Homes) -> Iterator[Refusal]:
+    """Yield a refusal if a stream needs several replicas, and its JetStream system certainly has too few servers."""
+    requested = count_of(stream.replicas.value) if stream.replicas else None
+    if stream.replicas is None or requested is None or requested < 2:
+        return
+    if len(servers) == 1 and _is_standalone(server_of(servers[0])):
+        yield stream.replicas, phrase("replicas-without-cluster", replicas=requested), "use one replica, or a cluster"
+    elif (size := homes.size_of(servers)) is not None and 1 < size < requested:
+        reason = phrase("replicas-exceed-servers", replicas=requested, servers=size)
+        yield stream.replicas, reason, f"use at most {size} replicas, or add servers"
+
+
+def _is_standalone(server: NatsServer) -> bool:
+    return not (server.cluster_at or server.gateway_at or server.system_hubs)
+
+
+def _account_block(server: NatsServer, account: str) -> Map | None:
+    entries = reversed(block_of(server.settings, "accounts").entries)
+    value = next((entry.value for entry in entries if entry.key == account), None)
+    return value if isinstance(value, Map) else None
+
+
+def _has_jetstream(server: NatsServer, account: str) -> bool:
+    """Return whether an account may have JetStream. The default account has no block."""
+    block = _account_block(server, account)
+    return block is None or block.partial or enables_jetstream(block.get("jetstream"))
+
+
+def _limits(stream: Stream, earlier: AcceptedStreams, server: NatsServer, account: str) -> Iterator[Refusal]:
+    """Yield each limit of one server or of its account that a new stream exceeds."""
+    limits = block_of(_account_block(server, account) or Map(server.settings.at), "jetstream")
+    max_streams = known_text(limits.get("max_streams", "streams"))
+    if max_streams and 0 < (count_of(max_streams.text) or 0) <= earlier.count:
+        yield stream.name, phrase("too-many-streams", limit=max_streams.text), "raise the account's `max_streams`"
+    required = known_text(limits.get("max_bytes_required", "max_stream_bytes", "max_bytes"))
+    if required and required.text.lower() in ("true", "yes", "on") and _has_no_size(stream):
+        yield stream.name, phrase("stream-size-required"), "set the stream's maximum size in bytes"
+    storage = storage_of(stream)
+    if storage not in _SERVER_LIMITS:
+        return
+    stream_bytes = reserved_bytes(stream)
+    total = stream_bytes + earlier.reserved[storage]
+    # A cluster can spread the streams over its servers.
+    needs = (
+        (limits.get(*_ACCOUNT_LIMITS[storage]), total),
+        (
+            block_of(server.settings, "jetstream").get(*_SERVER_LIMITS[storage]),
+            total if _is_standalone(server) else stream_bytes,
+        ),
+    )
+    for entry, needed in needs:
+        limit = known_text(entry)
+        available = bytes_of(limit.text, 1024) if limit else None
+        # Only a stream that reserves space can exceed a limit, and only a known limit is checked.
+        if entry and limit and available is not None and stream_bytes and needed > available:
+            reason = phrase("stream-exceeds-storage", key=entry.key, limit=limit.text)
+            yield stream.max_bytes or stream.name, reason, f"lower the sizes of the streams, or raise `{entry.key}`"
+
+
+def _has_no_size(stream: Stream) -> bool:
+    return stream.max_bytes is None or stream.max_bytes.value in ("0", "-1")
+
+
+class AcceptedStreams:
+    """The streams of one account. The totals and the subjects omit the streams that are not fully known."""
+
+    def __init__(self) -> None:
+        self.by_name: dict[str, PlacedStream] = {}
+        self.count = 0
+        #: The least number of bytes that the streams reserve, by kind of storage.
+        self.reserved: Counter[str] = Counter()
+        #: For each subject in `_subjects`: the position of its stream, the stream, and the subject as written.
+        self._owners: list[tuple[int, PlacedStream, Scalar]] = []
+        self._subjects = SubjectIndex()
+
+    def add(self, placed: PlacedStream) -> None:
+        """Record that the server creates a stream."""
+        stream = placed.stream
+        self.by_name[placed.name] = placed
+        if stream.doubts:
+            return
+        self.count += 1
+        self.reserved[storage_of(stream)] += reserved_bytes(stream)
+        for subject in stream.subjects:
+            self._subjects.add(subject.value)
+            self._owners.append((self.count, placed, subject))
+
+    def first_overlap(self, stream: Stream) -> tuple[Scalar, PlacedStream, Scalar] | None:
+        """Return a subject of `stream`, the earliest stream that it overlaps, and the subject of that stream."""
+        overlaps = []
+        for subject in stream.subjects:
+            if numbers := self._subjects.colliding(subject.value):
+                rank, other, taken = self._owners[numbers[0]]
+                overlaps.append((rank, (subject, other, taken)))
+        return min(overlaps, key=lambda overlap: overlap[0])[1] if overlaps else None
+
+
+def storage_of(stream: Stream) -> str:
+    """Return a stream's kind of storage."""
+    return stream.storage.value.lower() if stream.storage and stream.storage.value else "file"
+
+
+def reserved_bytes(stream: Stream) -> int:
+    """Return the least number of bytes that a stream reserves."""
+    return (bytes_of(stream.max_bytes.value, 1000) or 0) if stream.max_bytes else 0
+
+
+def report_refused_commands(meshes: Meshes) -> None:
+    """Report the first refused command at each server. A script without a certificate is one mistake at all of them."""
+    without_certificate = set()
+    for broker in meshes.brokers:
+        for command, stream, (why, help_) in _refused_commands(broker, meshes):
+            if reason_of(why) == "stream-needs-certificate":
+                if command.source.file in without_certificate:
+                    continue
+                without_certificate.add(command.source.file)
+            message = phrase("stream-refused", stream=stream.name.value, why=why)
+            broker.report("MOM813", broker.at(command.sourced()), message, help_)
+
+
+def _refused_commands(broker: BrokerBuilder, meshes: Meshes) -> Iterator[tuple[Scalar, Stream, tuple[str, str]]]:
+    """Yield the first command of each refused kind whose first address is a server, with its stream and refusal."""
+    server = server_of(broker)
+    first_streams: dict[ClientCall, tuple[Scalar, Stream]] = {}
+    for stream in server.streams:
+        if stream.creation is not None:
+            command, client = stream.creation
+            first_streams.setdefault(client, (command, stream))
+    for client, (command, stream) in first_streams.items():
+        if (refusal := _refusal(broker, client, client.port)) is None:
+            continue
+        # The further addresses are known only if they are servers of the same cluster.
+        peers = {address.host: meshes.resolve(broker, address) for address in server.routes}
+        if all((peer := peers.get(host)) and _refusal(peer, client, port) for host, port in client.others):
+            yield command, stream, refusal
+
+
+def _refusal(broker: BrokerBuilder, client: ClientCall, port: int) -> tuple[str, str] | None:
+    """Return why a server certainly refuses the connection of a command at a port, with advice."""
+    server, values = server_of(broker), StatedValues(broker)
+    if not values.is_whole or not broker.ports_known:
+        return None
+    if (client_port := server.ports.get("client")) and port not in server.ports.values():
+        return phrase("stream-port-closed", port=port), f"connect to port {client_port}"
+    lists = UserLists(server, values)
+    verifies = server.maps_client_certificates or is_on(block_of(server.settings, "tls").get("verify"))
+    if port == client_port and verifies and not client.certificate and not server.settings.get("allow_non_tls"):
+        return phrase("stream-needs-certificate"), "give the command `--tlscert` and `--tlskey`"
+    if port == client_port and server.maps_client_certificates:
+        users = lists.of_certificates()
+        name = mapped_user(name_of_file(client.certificate), server.client_users)
+        if users is None or name is None or not users.is_complete:
+            return None
+        user = users.users.get(name)
+        if user is None or (user.services is not None and "nats" not in user.services):
+            return phrase("stream-certificate-refused"), f"give the server the user `{name}`, with the type `STANDARD`"
+        return None
+    users = lists.of_clients(server.settings)
+    if users is not None and users.admits_anonymous is False and not client.has_login:
+        return phrase("stream-needs-login"), "give the command a login, or set `no_auth_user` on the server"
+    return None

@@ -5,6 +5,11 @@ stream that it copies. Messages leave through ``republish``, and through the sou
 
 The analysis lets every node publish every subject. A route that leaves a stream therefore selects only the subjects
 that the stream can hold.
+
+Finds the clusters whose servers differ in their JetStream domain.
+
+NATS starts such a cluster. But a server answers ``$JS.DOMAIN.API`` only for its own domain, so the fate of a request
+from a leaf node depends on the server that it reaches.
 """
 
 from __future__ import annotations
@@ -22,15 +27,17 @@ from momlint.model.network.durability import lost
 from momlint.model.network.locations import TOP
 from momlint.model.network.model import Destination, End, Filter, Node, NodeId, Route
 from momlint.model.network.peers import Attachment, AttachmentRequest, Unattached
-from momlint.readers.products.nats.jetstream.accepted import AcceptedStreams
-from momlint.readers.products.nats.jetstream.consumers import Copy
-from momlint.readers.products.nats.jetstream.domains import report_mixed_domains
+from momlint.readers.products.builder import BrokerBuilder
+from momlint.readers.products.nats.jetstream.consumers import NOT_EDITED, Copy, StreamReaders, stopped
 from momlint.readers.products.nats.jetstream.limits import expiry_of
 from momlint.readers.products.nats.jetstream.passages import Gates
 from momlint.readers.products.nats.jetstream.placement import Homes, Origin, PlacedStream
-from momlint.readers.products.nats.jetstream.readers import NOT_EDITED, StreamReaders, stopped
-from momlint.readers.products.nats.jetstream.refusals import is_refused, republishing
-from momlint.readers.products.nats.jetstream.refused_commands import report_refused_commands
+from momlint.readers.products.nats.jetstream.refusals import (
+    AcceptedStreams,
+    is_refused,
+    report_refused_commands,
+    republishing,
+)
 from momlint.readers.products.nats.jetstream.subject_index import SubjectIndex
 from momlint.readers.products.nats.mappings import chain, renamed
 from momlint.readers.products.nats.meshes import Meshes, RouteHandle
@@ -360,3 +367,23 @@ def _storing(placed: PlacedStream, filters: Sequence[Filter]) -> list[Filter]:
     """Return `filters` followed by the stream's own transform, which keeps the subjects that it does not match."""
     own_filters = [*map(_filter, _own_transform(placed)), *_passing(_ANY)]
     return reachable(entry for first in filters for entry in chain([first], own_filters, TOP))
+
+
+def report_mixed_domains(meshes: Meshes) -> None:
+    """Report a gap at each server whose domain is not the commonest one of its cluster."""
+    clusters: dict[str, list[BrokerBuilder]] = defaultdict(list)
+    for broker in meshes.brokers:
+        server = server_of(broker)
+        if server.has_jetstream and not broker.problems and not unknown_names(server.domain):
+            clusters[meshes.clusters.of[broker.id]].append(broker)
+    for members in clusters.values():
+        counts = Counter(server_of(broker).domain for broker in members)
+        # In a tie, a stated domain wins over an omitted one.
+        usual = max(counts, key=lambda domain: (counts[domain], domain))
+        for broker in members:
+            server = server_of(broker)
+            if server.domain != usual:
+                setting = server.settings.get("jetstream")
+                at = setting.key_at if setting else broker.nodes[0].at
+                help_ = f"set `domain: {usual}` in its `jetstream` block" if usual else "remove its `domain`"
+                broker.incomplete(at, phrase("mixed-domains"), help_)

@@ -1,4 +1,7 @@
-"""Reads the AMQP and MQTT listeners of a RabbitMQ node."""
+"""Reads the AMQP and MQTT listeners of a RabbitMQ node.
+
+States what a RabbitMQ node demands in the AMQP handshake: a large enough frame, and a login mechanism.
+"""
 
 from __future__ import annotations
 
@@ -7,7 +10,10 @@ from collections.abc import Iterator
 from typing import Final, NamedTuple
 
 from momlint.base.hosts import ANY_HOST, is_loopback
+from momlint.base.phrasing import phrase
+from momlint.findings.verdict import Condition
 from momlint.model.network.addresses import read_port
+from momlint.model.network.hop_facts import Feature, FeatureNeed, Prerequisite, RefusalWording
 from momlint.model.network.model import Listener
 from momlint.model.network.protocols import Protocol
 from momlint.model.network.users import UserList
@@ -15,6 +21,17 @@ from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.rabbitmq.model import AMQP, MQTT
 from momlint.readers.products.rabbitmq.nodes.node_config import NodeConfig, written_value
 from momlint.source.origin import Sourced
+
+_PORT_KEY: Final = re.compile(r"listeners\.(?:tcp|ssl)\.|web_mqtt.*port$")
+#: The default ports of MQTT over WebSocket, without and with TLS.
+_WEB_PORTS: Final = {15675: MQTT, 15676: MQTT}
+_USUAL_PORTS: Final = {5672: AMQP, 5671: AMQP, 1883: MQTT, 8883: MQTT, **_WEB_PORTS}
+
+#: The smallest ``frame_max`` in bytes that a node accepts, before 4.1 and from 4.1. A value of 0 means no limit.
+_OLD_MINIMUM: Final = 4096
+_MINIMUM: Final = 8192
+_SMALL_FRAMES: Final = {size: f"a `frame_max` below {size}" for size in (_OLD_MINIMUM, _MINIMUM)}
+_RAISE: Final = f"remove `frame_max`, or set it to at least {_MINIMUM}"
 
 
 class _Kind(NamedTuple):
@@ -26,10 +43,6 @@ class _Kind(NamedTuple):
 
 
 _KINDS: Final = (_Kind("listeners.", AMQP, 5672), _Kind("mqtt.listeners.", MQTT, 1883))
-_PORT_KEY: Final = re.compile(r"listeners\.(?:tcp|ssl)\.|web_mqtt.*port$")
-#: The default ports of MQTT over WebSocket, without and with TLS.
-_WEB_PORTS: Final = {15675: MQTT, 15676: MQTT}
-_USUAL_PORTS: Final = {5672: AMQP, 5671: AMQP, 1883: MQTT, 8883: MQTT, **_WEB_PORTS}
 
 
 def add_listeners(broker: BrokerBuilder, config: NodeConfig, mqtt_users: UserList | None) -> None:
@@ -106,3 +119,84 @@ def _requires_certificate(config: NodeConfig) -> bool | None:
     if config.value("ssl_options.verify") != "verify_peer":
         return False if config.is_exhaustive else None
     return {"true": True, "false": False}.get(config.value("ssl_options.fail_if_no_peer_cert"))
+
+
+def frame_features(broker: BrokerBuilder, config: NodeConfig) -> dict[str, Feature]:
+    """Return the frame sizes that a node accepts. With too small a limit of its own, it refuses all AMQP 0-9-1."""
+    features = {name: Feature(_accepts(config, size - 1)) for size, name in _SMALL_FRAMES.items()}
+    if _is_own_limit_usable(config) is False:
+        wording = RefusalWording(phrase("own-frame-max-too-small"), f"at that broker, {_RAISE}")
+        features["amqp091"] = Feature(is_offered=False, at=broker.at(config.settings["frame_max"]), wording=wording)
+    return features
+
+
+def frame_needs(frame_max: str) -> tuple[FeatureNeed, ...]:
+    """Return what an AMQP 0-9-1 connection needs from a node, given the ``frame_max`` in its URI."""
+    size = _size(frame_max)
+    for minimum, name in _SMALL_FRAMES.items():
+        if size and size < minimum:
+            wording = RefusalWording(phrase("frame-max-too-small", size=size), f"in the URI, {_RAISE}")
+            return (FeatureNeed(name, Condition.CONNECT, wording),)
+    return ()
+
+
+def with_mechanisms(broker: BrokerBuilder, config: NodeConfig, listener: Listener) -> Listener:
+    """Return an AMQP listener with its SASL mechanisms, if they are known and lack ``PLAIN``."""
+    stated = _mechanisms(config)
+    if not _may_lack_plain(config) or not _are_mechanisms_known(config):
+        return listener
+    mechanisms = dict.fromkeys(setting.value for setting in stated)
+    return listener._replace(mechanisms=mechanisms, mechanisms_at=broker.at(stated[0]))
+
+
+def handshake_assumptions(broker: BrokerBuilder, config: NodeConfig) -> Iterator[Prerequisite]:
+    """Yield an assumption for a frame size or a list of mechanisms that may refuse connections, but is not known to."""
+    service = config.container.service
+    if _is_own_limit_usable(config) is None:
+        at = broker.at(config.settings.get("frame_max") or service)
+        yield Prerequisite(at, "the node's `frame_max` is large enough", None, condition=Condition.CONNECT)
+    if config.erlang_sets("auth_mechanisms") or (_may_lack_plain(config) and not _are_mechanisms_known(config)):
+        at = broker.at(next(iter(_mechanisms(config)), service))
+        yield Prerequisite(at, "the node's `auth_mechanisms` admit a password", None, condition=Condition.LOGIN)
+
+
+def _size(text: str) -> int | None:
+    return int(text) if re.fullmatch("[0-9]{1,12}", text) else None
+
+
+def _accepts(config: NodeConfig, size: int) -> bool | None:
+    """Return whether a node's release accepts frames of this size, or None if that depends on a hidden release."""
+    if size == 0 or size >= _MINIMUM:
+        return True
+    if size < _OLD_MINIMUM:
+        return False
+    version = config.startup.context.version
+    if not version.numbers and not (config.distribution == "official" and config.has_plain_entrypoint):
+        return None
+    return not version.at_least(4, 1)
+
+
+def _is_own_limit_usable(config: NodeConfig) -> bool | None:
+    setting = config.settings.get("frame_max")
+    if config.erlang_sets(r"\bframe_max"):
+        return None
+    if setting is None:
+        return True
+    size = _size(written_value(setting) or "")
+    is_usable = None if size is None else _accepts(config, size)
+    return None if is_usable is False and not config.is_exhaustive else is_usable
+
+
+def _mechanisms(config: NodeConfig) -> list[Sourced]:
+    return [setting for key, setting in config.settings.items() if key.startswith("auth_mechanisms.")]
+
+
+def _may_lack_plain(config: NodeConfig) -> bool:
+    """Return whether the settings replace the default mechanisms, and do not name ``PLAIN``."""
+    names = [setting.value for setting in _mechanisms(config)]
+    return bool(names) and "PLAIN" not in names
+
+
+def _are_mechanisms_known(config: NodeConfig) -> bool:
+    are_written = all(re.fullmatch(r"[\w-]+", written_value(setting) or "") for setting in _mechanisms(config))
+    return are_written and config.is_exhaustive and not config.erlang_sets("auth_mechanisms")

@@ -2,29 +2,55 @@
 
 The users come from the node's default user, its definitions and its set-up commands. A result of None means that the
 input does not show the answer.
+
+Decides whether a node that declares no users can have any besides its default user.
+
+Finds the password that Bitnami's image gives the default user of a mounted configuration, as its chart uses it.
 """
 
 from __future__ import annotations
 
 import base64
+import contextlib
 import re
 from typing import Final
 
+from momlint.base.access import Access
+from momlint.base.screening import NameTest, read_if_matching
 from momlint.model.network.passwords import PlainPassword
 from momlint.model.network.users import User, UserList
+from momlint.readers.formats.callers import CachedSearch
+from momlint.readers.formats.containers import Container
+from momlint.readers.formats.filesystem import below, files_below, root_of
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.container_files import is_stand_in
-from momlint.readers.products.rabbitmq.access.added_users import doubt_about_users, may_add_users
-from momlint.readers.products.rabbitmq.access.bitnami_user import bitnami_password
+from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.rabbitmq.model import rabbit
 from momlint.readers.products.rabbitmq.nodes.loading import Loading
 from momlint.readers.products.rabbitmq.nodes.node_config import IMAGE_DEFAULTS, NodeConfig, written_value
-from momlint.readers.products.rabbitmq.objects.passwords import is_provisional
+from momlint.readers.products.rabbitmq.objects.users import is_provisional
 from momlint.source.origin import Sourced
 from momlint.source.placeholders import unknown_names
 
 _GUEST: Final = "guest"
 _ERLANG_LOGINS: Final = r"default_user|default_pass|loopback_users|anonymous|auth_mechanisms|ssl_cert_login"
+
+_DATA_FOLDER: Final = re.compile(r"(?:/var/lib/rabbitmq|/bitnami|/opt/bitnami/rabbitmq)(?:/|$)")
+#: Scripts, manifests, programs and instructions, and files without a suffix.
+_SEARCHED: Final = re.compile(
+    r"(?i)[^.]+|.*\.(?:sh|bash|ps1|bat|cmd|mk|ya?ml|json|tf|tofu|j2|tpl|pp|rb|py|go|[jt]s|java|kt|cs|http|md|rst|adoc|txt)"
+)
+#: Commands, API paths, modules, resources and exported definitions that create users, or their virtual hosts.
+_ADDS_USERS: Final = (
+    r"ctl\b[^\n]{0,200}?add_(?:user|vhost)|declare\W+user|users\W+declare|api/(?:users/|vhosts/|definitions)|import_definitions"
+    r"|rabbitmqadmin[^\n]{0,200}?import|rabbitmq_user\"? *[\"{]|rabbitmq_user:\s*\n|rabbitmqClusterReference"
+    r'|"password_hash"|\bPutUser\b'
+)
+#: The file must also name the product or its management port, anywhere.
+_ADDS_RABBITMQ_USERS: Final = rf"\A(?=(?is:.*?(?:15672|rabbit)))(?s:.*?)(?:{_ADDS_USERS})"
+
+_MOUNTED_CONFIG: Final = "/bitnami/rabbitmq/conf/rabbitmq.conf"
+_INIT_SCRIPTS: Final = "/docker-entrypoint-initdb.d"
 
 
 def user_list(broker: BrokerBuilder, config: NodeConfig, loading: Loading) -> UserList:
@@ -197,3 +223,59 @@ def _admits_anonymous(config: NodeConfig, users: UserList) -> bool | None:
     if guest is None:
         return None if users.is_extensible else False
     return None if guest.password is None or guest.is_local_only else guest.password.matches(_GUEST)
+
+
+def may_add_users(container: Container, context: ReaderContext) -> bool:
+    """Return whether an operator, or any file of the repository, may create users."""
+    if container.declared is not None or container.mounts is None or context.access is None:
+        return True
+    return _mentions_new_users(root_of(context.project, context.access), context.access)
+
+
+def doubt_about_users(container: Container) -> str:
+    """Return why a node may have users from an earlier run, or an empty string if its data does not last."""
+    may_keep_data = container.volumes is None or any(
+        volume.is_lasting is not False and _DATA_FOLDER.match(volume.target) for volume in container.volumes
+    )
+    return f"the data volume of `{container.service.value}` already has that user" if may_keep_data else ""
+
+
+@CachedSearch
+def _mentions_new_users(top: str, access: Access) -> bool:
+    for file in files_below(top, _may_add_users, access.excludes, matching=_ADDS_RABBITMQ_USERS):
+        # Discovery reports an unreadable input.
+        with contextlib.suppress(OSError):
+            if read_if_matching(_ADDS_RABBITMQ_USERS, file, access):
+                return True
+    return False
+
+
+@NameTest
+def _may_add_users(name: str) -> bool:
+    return _SEARCHED.fullmatch(name) is not None
+
+
+def bitnami_password(config: NodeConfig) -> Sourced | None:
+    """Return the password that the first start sets, or None if the image may create other users or virtual hosts."""
+    container, variable = config.container, config.startup.variable
+    if config.distribution != "bitnami" or not config.is_exhaustive or _MOUNTED_CONFIG not in container.paths:
+        return None
+    mounts = container.mounts or ()
+    if variable("RABBITMQ_VHOSTS") or any(below(mount.target, _INIT_SCRIPTS) is not None for mount in mounts):
+        return None
+    user = variable("RABBITMQ_USERNAME")
+    if user is None or user.value != config.value("default_user"):
+        return None
+    if not _is_yes(variable("RABBITMQ_SECURE_PASSWORD")) or _is_yes(variable("RABBITMQ_LOAD_DEFINITIONS")):
+        return None
+    path = variable("RABBITMQ_PASSWORD_FILE")
+    if path is None:
+        return variable("RABBITMQ_PASSWORD")
+    content = next((mount.content for mount in mounts if mount.target == path.value), None)
+    if content is None:
+        return path._replace(value="${password}")
+    return content.sourced()._replace(value=content.value.rstrip("\n"))
+
+
+def _is_yes(switch: Sourced | None) -> bool:
+    return switch is not None and switch.value.lower() in ("1", "yes", "true")

@@ -3,26 +3,49 @@
 An `AttachmentRequest` names the queue or exchange of one such client. Linking calls `admit_clients` to look it up,
 computes the routing, and then calls `attach_clients`. The result is an `Attachment` with the client's topics, or
 `Unattached` with the reason why they are unknown. A `spot` is the `VhostId` of a virtual host.
+
+Computes the topics that reach the exchanges and queues of a RabbitMQ cluster, for the application checks.
+
+A topic is the name of the exchange or queue that a message is published to, followed by the routing key.
+
+Handles crossings: shovels that have an AMQP 1.0 end at a broker of another product.
+
+`links.transfers` publishes the route of each crossing, so that both products can attach their end. A `spot` is the
+`VhostId` of one end. Its `foreign` field holds the id of the other product's broker.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Iterable, Sequence
 
 from momlint.base.phrasing import phrase
+from momlint.model.facts.clients import Filters
+from momlint.model.facts.inlets import Inlet
+from momlint.model.facts.stores import Location
 from momlint.model.facts.syntaxes import SYNTAXES
-from momlint.model.network.locations import Token
-from momlint.model.network.model import Cause, Destination, DestinationKind, NodeId
+from momlint.model.network.addresses import Address
+from momlint.model.network.locations import TOP, Token
+from momlint.model.network.model import Cause, Destination, DestinationKind, End, Filter, NodeId, Route
 from momlint.model.network.peers import Attachment, AttachmentRequest, Unattached
+from momlint.model.network.required_queues import inlet_of
+from momlint.model.network.topics import Words
 from momlint.readers.products.builder import BrokerBuilder
-from momlint.readers.products.rabbitmq.exchanges.names import V2_ADDRESS, terminus_of
-from momlint.readers.products.rabbitmq.exchanges.topics import Labels
-from momlint.readers.products.rabbitmq.linking.cluster_routes import ClusterRoutes
+from momlint.readers.products.rabbitmq.exchanges.routing import Entry, KeyFlow
+from momlint.readers.products.rabbitmq.exchanges.topics import (
+    V2_ADDRESS,
+    Labels,
+    name_of,
+    passes,
+    terminus_of,
+    topic_filter,
+)
 from momlint.readers.products.rabbitmq.linking.forwarding import Forwarding
-from momlint.readers.products.rabbitmq.linking.peers import TerminusUse, VhostId, Wiring
-from momlint.readers.products.rabbitmq.model import RabbitTerminus, rabbit
+from momlint.readers.products.rabbitmq.linking.peers import ResolvedShovel, TerminusUse, VhostId, Wiring
+from momlint.readers.products.rabbitmq.linking.traffic import LinkFeed, RabbitTraffic
+from momlint.readers.products.rabbitmq.model import RabbitTerminus, What, rabbit
 from momlint.readers.products.rabbitmq.objects.declarations import EXPORT
-from momlint.readers.products.rabbitmq.objects.deprecated_features import V1_ADDRESSES
+from momlint.readers.products.rabbitmq.objects.settings import V1_ADDRESSES
 from momlint.source.gaps import Effect
 
 
@@ -159,3 +182,95 @@ def _vhost(wiring: Wiring, broker: BrokerBuilder, request: AttachmentRequest) ->
     else:
         name = next(iter(server.keys)) if len(server.keys) == 1 else "/"
     return wiring.spot(broker, None, name)
+
+
+class ClusterRoutes:
+    """Implements `rabbitmq.model.ClusterTopics` for the cluster whose first node is `leader`."""
+
+    def __init__(self, traffic: RabbitTraffic, leader: str) -> None:
+        self._traffic = traffic
+        self._leader = leader
+
+    def label(self, what: What, name: str) -> str:
+        """Return the start of the topics that are published to an exchange or queue."""
+        return self._traffic.labels.of((what, name, None))
+
+    def sources(self, vhost: str, queue: str) -> list[str]:
+        """Return the exchanges from which messages can reach a queue."""
+        entries = self._traffic.entries(VhostId(self._leader, vhost), "queue", queue)
+        return [name for kind, name, _ in entries if kind == "exchange"]
+
+    def topics(self, vhost: str, sinks: Iterable[tuple[What, str, Sequence[Words]]]) -> Filters:
+        """Return the topics that may reach any of `sinks`.
+
+        Each sink is (``exchange`` or ``queue``, its name, the routing key patterns that count).
+        """
+        traffic, vhost_id = self._traffic, VhostId(self._leader, vhost)
+        flows: dict[Entry, list[KeyFlow]] = defaultdict(list)
+        for what, name, keys in sinks:
+            for entry, reaching in traffic.entries(vhost_id, what, name).items():
+                flows[entry] += (flow for key in keys for flow in traffic.narrowed(vhost_id, reaching, key))
+        filters: list[Filter] = []
+        for entry, entry_flows in flows.items():
+            label = traffic.labels.of(entry)
+            filters += passes(label, [(flow, label) for flow in entry_flows], TOP)
+        return tuple((entry.pattern, entry.denied) for entry in filters)
+
+    def inlet(self, vhost: str, queue: str) -> Inlet:
+        """Return the topics that enter a declared queue, each with the location of its binding."""
+        traffic, vhost_id = self._traffic, VhostId(self._leader, vhost)
+        broker = traffic.wiring.leaders[self._leader]
+        server = rabbit(broker)
+        at = server.definitions.vhosts[vhost].queues[queue].at
+        filters, branches = traffic.selected(
+            LinkFeed(vhost_id, "queue", queue, None, None), f"the consumer of {queue}", at
+        )
+        inlet = inlet_of(traffic.wiring.linker.peers.name(broker.id, server.keys[vhost]), "amqp", filters, branches)
+        return inlet._replace(locations=self.bindings(vhost, queue, filters))
+
+    def bindings(self, vhost: str, queue: str, filters: Iterable[Filter]) -> tuple[Location, ...]:
+        """Return the location of the binding that gives each filter of a declared queue, or else that of the queue."""
+        traffic = self._traffic
+        broker = traffic.wiring.leaders[self._leader]
+        at = rabbit(broker).definitions.vhosts[vhost].queues[queue].at
+        bindings = {
+            topic_filter(traffic.labels.of(entry), flow.pattern): flow.at
+            for entry, flows in traffic.entries(VhostId(self._leader, vhost), "queue", queue).items()
+            for flow in flows
+        }
+        locations = (bindings.get(entry.pattern) or at for entry in filters)
+        return tuple((broker.file_of(location), location.span) for location in locations)
+
+
+def crossing_route(wiring: Wiring, move: ResolvedShovel) -> Route:
+    """Return a shovel's route, with the protocol and name that it uses at each end."""
+    _, shovel, source, target = move
+
+    def end(spot: VhostId, terminus: RabbitTerminus) -> End:
+        node = End(spot.foreign, addresses=terminus.addresses) if spot.foreign else wiring.end(spot)
+        return node._replace(protocol=terminus.protocol, name=name_of(terminus))
+
+    route = shovel.route._replace(local=end(source, shovel.source), remote=end(target, shovel.target))
+    return route._replace(unmodelled="") if source.foreign else route
+
+
+def forget_crossing_addresses(wiring: Wiring) -> None:
+    """Remove the addresses of resolved shovels at other products from the peers of every node in the cluster.
+
+    Otherwise a shovel that another node runs, or that was merged with an equal one, would be reported as not modelled.
+    """
+    for leader, resolved, source, target in wiring.shovels:
+        if not (source.foreign or target.foreign):
+            continue
+        for node in wiring.nodes[leader.id]:
+            for shovel in rabbit(node).shovels:
+                if shovel.route.id == resolved.route.id:
+                    known = _uris(wiring, node, shovel.source, source) + _uris(wiring, node, shovel.target, target)
+                    node.peers = [address for address in node.peers if address not in known]
+
+
+def _uris(wiring: Wiring, node: BrokerBuilder, end: RabbitTerminus, spot: VhostId) -> tuple[Address, ...]:
+    """Return the URIs of a shovel's end that lead to the other product at `spot`. `node` declares the shovel."""
+    uris = next((uris for uris in rabbit(node).alternatives if uris[0] == end.address), end.addresses)
+    leader = wiring.leaders[node.id]
+    return tuple(address for address in uris if spot.foreign and wiring.foreign_at(leader, address) == spot.foreign)

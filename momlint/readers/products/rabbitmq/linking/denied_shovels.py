@@ -8,10 +8,10 @@ from typing import NamedTuple
 from momlint.base.phrasing import phrase
 from momlint.model.network.hop_facts import Prerequisite
 from momlint.model.network.locations import At
-from momlint.readers.products.rabbitmq.exchanges.names import V2_ADDRESS
+from momlint.readers.products.rabbitmq.exchanges.topics import V2_ADDRESS
 from momlint.readers.products.rabbitmq.linking.peers import Wiring
 from momlint.readers.products.rabbitmq.model import RabbitTerminus, rabbit
-from momlint.readers.products.rabbitmq.objects.deprecated_features import TRANSIENT_QUEUES, V1_ADDRESSES
+from momlint.readers.products.rabbitmq.objects.settings import TRANSIENT_QUEUES, V1_ADDRESSES
 
 
 class _Use(NamedTuple):

@@ -2,12 +2,15 @@
 
 `clustering.cluster_facts` uses the records to find the links that stop when a node fails. An entrance is the list of
 addresses through which a link connects to a cluster.
+
+Names the queue that the link of a federated exchange declares at its upstream. Policies select it by that name.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 
+from momlint.model.facts.rabbitmq_settings import federation_queue
 from momlint.model.network.addresses import Address
 from momlint.model.network.broker import Broker
 from momlint.model.network.clusters import location_of
@@ -15,7 +18,6 @@ from momlint.model.network.locations import Token
 from momlint.model.network.model import Route
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.rabbitmq.exchanges.routing import Entry
-from momlint.readers.products.rabbitmq.linking.federation_queues import upstream_queue
 from momlint.readers.products.rabbitmq.linking.peers import ResolvedFederation, ResolvedShovel, VhostId
 from momlint.readers.products.rabbitmq.linking.traffic import LinkFeed, RabbitTraffic
 from momlint.readers.products.rabbitmq.model import (
@@ -189,3 +191,12 @@ def _may_start_with(topic: str, label: str) -> bool:
         if required not in (present, "*", "+"):
             return False
     return True
+
+
+def upstream_queue(pull: ResolvedFederation, feed: LinkFeed) -> str | None:
+    """Return the name of the queue for one exchange, or None if the downstream states no cluster name."""
+    cluster = rabbit(pull.broker).definitions.cluster
+    if cluster is None or feed.publish_to is None:
+        return None
+    other_vhost = None if pull.target.vhost == pull.source.vhost else pull.target.vhost
+    return federation_queue(feed.name, cluster.text, feed.publish_to[1], other_vhost)

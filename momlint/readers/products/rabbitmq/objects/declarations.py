@@ -14,7 +14,7 @@ from momlint.model.network.locations import At, Token
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.rabbitmq.objects.users import RabbitUsers
 from momlint.readers.products.rabbitmq.syntax.json_objects import JsonInput, JsonObject
-from momlint.readers.products.rabbitmq.syntax.name_index import PolicyPatternIndex
+from momlint.readers.products.rabbitmq.syntax.patterns import PolicyPatternIndex
 
 #: The `Version.source` of a version that an export states, for example in ``rabbitmq_version``. The broker that imports
 #: the export may be newer.

@@ -17,7 +17,7 @@ from momlint.readers.formats.kubernetes.model.objects import strings, tables
 from momlint.readers.products import bitnami_charts
 from momlint.readers.products.bitnami_charts import BitnamiPlacement
 from momlint.readers.products.rabbitmq.nodes.node_config import PLUGINS_FILE
-from momlint.readers.products.rabbitmq.nodes.node_data import DATA_FOLDER
+from momlint.readers.products.rabbitmq.nodes.node_facts import DATA_FOLDER
 from momlint.source.generated_text import TextBuilder
 from momlint.source.values import Scalar, Table
 

@@ -2,42 +2,50 @@
 
 A `RabbitmqCluster` becomes a `Pod`. Objects such as `Queue` and `Shovel` become API calls to that pod. If their cluster
 is declared elsewhere, a `Setup` collects the calls together with the cluster's address.
+
+Describes the pods of a ``RabbitmqCluster``, as the operator's ``statefulset.go`` and ``label.go`` build them.
 """
 
 from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import partial
-from typing import TypeAlias
+from typing import Final, TypeAlias
 
 from momlint.base.phrasing import phrase
 from momlint.readers.formats.filesystem import Volume
 from momlint.readers.formats.kubernetes.addresses.claims import addresses_in
 from momlint.readers.formats.kubernetes.model.cluster import KubernetesCluster, Pod, dns_names
-from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, tables
+from momlint.readers.formats.kubernetes.model.mappings import build, merged, pick, section
+from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, labels, number, tables
+from momlint.readers.formats.kubernetes.model.pod_sets import ZONE, PodSet, doubt_about
 from momlint.readers.formats.kubernetes.model.workloads import replica_count
+from momlint.readers.formats.kubernetes.placement.workload_sets import stateful_pods
 from momlint.readers.formats.setups import Setup
 from momlint.readers.products.rabbitmq.nodes.node_config import OPERATOR_PLUGINS_FILE
-from momlint.readers.products.rabbitmq.nodes.node_data import DATA_FOLDER, ENVIRONMENT_FILE
-from momlint.readers.products.rabbitmq.packaging.cluster_references import (
+from momlint.readers.products.rabbitmq.nodes.node_facts import DATA_FOLDER, ENVIRONMENT_FILE
+from momlint.readers.products.rabbitmq.packaging.operator_validation import (
+    idle_user_problems,
+    misspelt_vhosts,
+    operator_problems,
+)
+from momlint.readers.products.rabbitmq.packaging.topology_operator import (
     GROUP,
+    KINDS,
     lacks_reference,
     missing_reference,
     misspelt_references,
+    requests_of,
     setup_elsewhere,
     setup_of,
+    user_requests,
 )
-from momlint.readers.products.rabbitmq.packaging.idle_users import idle_user_problems
-from momlint.readers.products.rabbitmq.packaging.misspelt_vhosts import misspelt_vhosts
-from momlint.readers.products.rabbitmq.packaging.operator_placement import pod_sets
-from momlint.readers.products.rabbitmq.packaging.operator_validation import operator_problems
-from momlint.readers.products.rabbitmq.packaging.topology_operator import KINDS, requests_of, user_requests
 from momlint.source.gaps import Gap
 from momlint.source.generated_text import TextBuilder
-from momlint.source.values import Invalid, Scalar, Table, text_at
+from momlint.source.values import Invalid, Scalar, Table, Value, text_at, walk
 
 #: The brokers of a project, by the host and port of their API.
 _Brokers: TypeAlias = dict[tuple[str, int | None], Pod | Setup]
@@ -52,6 +60,12 @@ _REQUIRED_PLUGINS = ("rabbitmq_peer_discovery_k8s", "rabbitmq_prometheus", "rabb
 _MAX_REPLICAS = 100
 #: The parts of ``rabbitmq-env.conf`` that select other config files, or set the parameters of an application.
 _OTHER_CONFIG = re.compile(r"(?m)^[^#\n]*(?:CONFIG_FILE|-rabbit\w* |-config )")
+
+_NAME: Final = "app.kubernetes.io/name"
+_GRACE: Final = "terminationGracePeriodSeconds"
+_NO_DEFAULT_SPREAD: Final = "rabbitmq.com/disable-default-topology-spread-constraints"
+#: The hook waits a week by default. With less than this many seconds, it may end before another member is back.
+_MIN_GRACE: Final = 600
 
 
 def read(cluster: KubernetesCluster) -> None:
@@ -234,3 +248,54 @@ def _tls_settings(spec: Table) -> dict[str, TextBuilder]:
     if authority := tls.scalar("caSecretName"):
         text.add("ssl_options.verify = verify_peer\n", authority)
     return {"/etc/rabbitmq/conf.d/10-operatorDefaults.conf": text}
+
+
+def pod_sets(resource: KubernetesObject, pods: Sequence[str], own_labels: Mapping[str, str]) -> list[PodSet]:
+    """Return the members, which get `own_labels` from the operator. May raise `Invalid`."""
+    name, override = resource.name.value, section(resource.spec, "override.statefulSet.spec")
+    spec = merged(pick(resource.spec, "affinity", _GRACE), section(override, "template.spec"))
+    all_labels = {**own_labels, **labels(section(override, "template.metadata.labels"))}
+    override_place = f"`spec.override.statefulSet.spec.template.spec` of `{name}`"
+    if "containers" not in spec:
+        override_place += ", beside `containers: []`"
+    members = PodSet(
+        owner=resource,
+        cluster_names=[name],
+        at=resource.spec.scalar("replicas") or resource.name,
+        pods=stateful_pods(pods),
+        labels=all_labels,
+        spec=_with_default_selector(spec, resource),
+        selector={_NAME: all_labels[_NAME]},
+        affinity_place=override_place if section(override, "template.spec").get("affinity") else f"`spec` of `{name}`",
+        spread_place=override_place,
+        stop_hook=resource.name if _waits_for_copies(spec, all_labels) else None,
+        is_size_known=replica_count(resource.spec) == len(pods) == replica_count(override, len(pods)),
+        doubt=doubt_about(resource),
+    )
+    return [members]
+
+
+def _with_default_selector(spec: Table, resource: KubernetesObject) -> Table:
+    """Merge the user's constraint for zones into the operator's own, which prefers to spread the members."""
+    at, written = resource.name, spec.get("topologySpreadConstraints")
+    is_disabled = text_at(resource.body, "metadata", "annotations", _NO_DEFAULT_SPREAD) == "true"
+    if is_disabled or not isinstance(written, list):
+        return spec
+    constraints: list[Value] = []
+    for constraint in tables(spec, "topologySpreadConstraints"):
+        default = Table()
+        if constraint.string("topologyKey") == ZONE:
+            place = constraint.at.get("labelSelector", constraint.at["topologyKey"])
+            default = build(place, labelSelector=build(place, matchLabels=build(place, **{_NAME: at.value})))
+        constraints.append(merged(default, constraint))
+    return merged(spec, build(at, topologySpreadConstraints=constraints))
+
+
+def _waits_for_copies(spec: Table, pod_labels: Mapping[str, str]) -> bool:
+    """Return whether the pods keep the stop hook that waits until each quorum queue has a spare copy."""
+    if pod_labels.get("skipPreStopChecks") or (spec.get(_GRACE) and (number(spec.string(_GRACE)) or 0) < _MIN_GRACE):
+        return False
+    for container in tables(spec, "containers"):
+        if container.string("name") == "rabbitmq" and (hook := section(container, "lifecycle.preStop")):
+            return any("await_online_quorum_plus_one" in word.value for _, word in walk(hook))
+    return True

@@ -1,9 +1,13 @@
-"""Collects the RabbitMQ resources of a root module into one set-up for each provider configuration."""
+"""Collects the RabbitMQ resources of a root module into one set-up for each provider configuration.
+
+Translates the resources of the ``cyrilgdn/rabbitmq`` provider to the management API calls that it makes.
+"""
 
 from __future__ import annotations
 
 import os
-from collections.abc import Sequence
+import re
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 from momlint.base.hosts import is_loopback
@@ -11,19 +15,54 @@ from momlint.base.phrasing import phrase
 from momlint.model.network.addresses import read_address
 from momlint.model.network.locations import TOP
 from momlint.readers.formats.config_services import with_symbolic_hosts
+from momlint.readers.formats.containers import ApiRequest
 from momlint.readers.formats.setups import Setup
-from momlint.readers.formats.strings import concatenate, unknown_value
+from momlint.readers.formats.strings import LocatedString, concatenate, unknown_value
 from momlint.readers.formats.terraform.bodies import Body
 from momlint.readers.formats.terraform.host_names import dns_names
 from momlint.readers.formats.terraform.modules import Module
-from momlint.readers.formats.terraform.resources import ResourceInstance, uncertainty
-from momlint.readers.formats.terraform.values import EvaluationFailure, NotKnown, Unknown, text
+from momlint.readers.formats.terraform.resources import ResourceInstance, as_map, uncertainty
+from momlint.readers.formats.terraform.text_functions import jsondecode
+from momlint.readers.formats.terraform.values import (
+    EvaluationFailure,
+    NotKnown,
+    Unknown,
+    present,
+    text,
+    to_document,
+    to_scalar,
+)
 from momlint.readers.products.rabbitmq.packaging.api import API, unknown_permission
-from momlint.readers.products.rabbitmq.packaging.terraform_resources import RESOURCES, requests_of, user_request
 from momlint.source.placeholders import unknown_names
+from momlint.source.values import Scalar, Table, Value, table_of
 
 #: Resources that only restrict what the other resources set up.
 _OPTIONAL = ("rabbitmq_vhost", "rabbitmq_permissions", "rabbitmq_topic_permissions")
+
+#: The API path of each resource, where ``:name`` is an argument, and the block that holds the body.
+RESOURCES = {
+    "rabbitmq_vhost": ("vhosts/:name", ""),
+    "rabbitmq_exchange": ("exchanges/:vhost/:name", "settings"),
+    "rabbitmq_queue": ("queues/:vhost/:name", "settings"),
+    "rabbitmq_binding": ("bindings/:vhost/e/:source/:destination_type/:destination", ""),
+    "rabbitmq_policy": ("policies/:vhost/:name", "policy"),
+    "rabbitmq_operator_policy": ("operator-policies/:vhost/:name", "policy"),
+    "rabbitmq_federation_upstream": ("parameters/federation-upstream/:vhost/:name", "definition"),
+    "rabbitmq_shovel": ("parameters/shovel/:vhost/:name", "info"),
+    "rabbitmq_permissions": ("permissions/:vhost/:user", "permissions"),
+    "rabbitmq_topic_permissions": ("topic-permissions/:vhost/:user", "permissions"),
+}
+#: The provider's defaults, where they affect routing and differ from the API's.
+_DEFAULTS: dict[str, dict[str, Any]] = {
+    "rabbitmq_exchange": {"durable": False, "auto_delete": False},
+    "rabbitmq_queue": {"durable": False, "auto_delete": False},
+    "rabbitmq_binding": {"routing_key": ""},
+}
+#: The arguments whose strings the provider converts to numbers or booleans.
+_TYPED = re.compile(
+    r"durable|auto_delete|priority|max_hops|expires|message_ttl|trust_user_id|.*_(?:count|delay|headers?)"
+)
+_KEY_WORDS = {"source": "src", "destination": "dest", "arguments": "args"}
 
 
 def setups_of(modules: Sequence[Module], records: Sequence[ResourceInstance]) -> list[Setup]:
@@ -106,3 +145,92 @@ def _add(setup: Setup, resource: ResourceInstance, user: str | None) -> None:
             setup.problems.append(
                 at.problem(phrase("terraform-resource-not-read", why=failure), "run `terraform validate`")
             )
+
+
+def requests_of(resource: ResourceInstance) -> Iterator[ApiRequest]:
+    """Yield the calls that create a resource. Raise `NotKnown` or `EvaluationFailure` if their structure is unknown."""
+    template, section = RESOURCES[resource.type]
+    at = resource.block.at
+    path = tuple(
+        _segment(resource, word[1:]) if word[0] == ":" else at.with_value(word) for word in template.split("/")
+    )
+    if section and not (present(resource.given(section)) and resource.blocks(section)):
+        raise EvaluationFailure(phrase("missing-block", section=section))
+    blocks = resource.blocks(section) if section else [resource]
+    for block in blocks:
+        body = _body(resource.type, block)
+        if template.startswith("parameters"):
+            value, body = body, Table()
+            body.put(block.block.at.with_value("value"), value)
+        yield ApiRequest("POST" if resource.type == "rabbitmq_binding" else "PUT", path, body, at)
+
+
+def user_request(resource: ResourceInstance) -> ApiRequest:
+    """Return the call that creates a ``rabbitmq_user``. An unknown name or password does not affect routing."""
+    at = resource.block.at
+    name, password = _string_or_placeholder(resource, "name"), _string_or_placeholder(resource, "password")
+    path = at.with_value("users"), name
+    return ApiRequest("PUT", path, table_of(password=password), at, is_certain=not resource.uncertain)
+
+
+def _string_or_placeholder(resource: ResourceInstance, key: str) -> Scalar:
+    at, value = resource.at(key), resource.given(key)
+    return at.with_value(value if isinstance(value, str) else f"${{{key}}}")
+
+
+def _segment(resource: ResourceInstance, name: str) -> Scalar:
+    value = resource[name]
+    if resource.given(name) is None and isinstance(value, Unknown):
+        raise EvaluationFailure(phrase("missing-part", name=name))
+    if name == "destination_type":
+        if present(value) not in ("queue", "exchange"):
+            raise EvaluationFailure(phrase("invalid-destination-type"))
+        value = value[0]
+    return to_scalar(value, resource.at(name))._replace(plain=False)
+
+
+def _body(kind: str, block: Body) -> Table:
+    """Return the request body for a resource of type `kind`, with the provider's defaults and the API's key names.
+
+    `block` is a nested block of the resource, or the resource itself.
+    """
+    template, defaults = RESOURCES[kind][0], _DEFAULTS.get(kind, {})
+    is_parameter = template.startswith("parameters")
+    body = Table()
+    for name in dict.fromkeys((*block, *defaults)):
+        if isinstance(block, ResourceInstance) and name not in (
+            "routing_key",
+            "arguments",
+            "arguments_json",
+            "default_queue_type",
+        ):
+            continue
+        value = defaults.get(name) if block.given(name) is None else as_map(block.given(name))
+        # The provider's client omits the empty fields of a parameter.
+        if value is None or (value in ("", 0, {}) and (is_parameter or name.startswith(("arguments", "default")))):
+            continue
+        key = name.removesuffix("_json")
+        if is_parameter or name == "apply_to":
+            key = "-".join(_KEY_WORDS.get(word, word) for word in name.split("_"))
+        key_at = block.block.arguments[name].name if name in block.block.arguments else block.block.at
+        body.put(key_at.with_value(key), _field(name, value, block.at(name)))
+    return body
+
+
+def _field(name: str, value: Any, at: Scalar) -> Value:
+    """Convert an argument to a field of the request body. A `plain` scalar stands for a number or a boolean."""
+    if name == "arguments_json":
+        try:
+            value = jsondecode(at, value)
+        except NotKnown as missing:
+            value = Unknown(missing.name)
+    field = to_document(with_symbolic_hosts(value) if isinstance(value, LocatedString) else value, at)
+    if isinstance(field, Scalar):
+        return field._replace(
+            plain=bool(_TYPED.fullmatch(name)) or (name.endswith("delete_after") and field.value.isdigit())
+        )
+    if isinstance(field, Table) and name == "definition":
+        for key, entry in field.items():
+            if isinstance(entry, Scalar):
+                field[key] = entry._replace(plain=entry.value.removeprefix("-").isdigit())
+    return field

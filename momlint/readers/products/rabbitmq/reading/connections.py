@@ -21,10 +21,10 @@ from momlint.model.network.users import ANONYMOUS, UNKNOWN_CREDENTIALS, Credenti
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.linker import Linker
 from momlint.readers.products.rabbitmq.access.certificate_logins import certificate_need
-from momlint.readers.products.rabbitmq.access.handshakes import frame_needs
+from momlint.readers.products.rabbitmq.access.listeners import frame_needs
 from momlint.readers.products.rabbitmq.model import RabbitTerminus, rabbit
 from momlint.readers.products.rabbitmq.nodes.node_config import is_written
-from momlint.readers.products.rabbitmq.objects.passwords import is_deployed, is_provisional
+from momlint.readers.products.rabbitmq.objects.users import is_deployed, is_provisional
 from momlint.readers.products.rabbitmq.reading.uris import certificate_path, query_of
 
 #: The `Feature` that the upstream of a federated exchange needs.

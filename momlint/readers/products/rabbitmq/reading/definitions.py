@@ -17,7 +17,6 @@ from momlint.model.network.locations import At, Token
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.rabbitmq.model import RabbitInputs
 from momlint.readers.products.rabbitmq.objects.bindings import ignored_header
-from momlint.readers.products.rabbitmq.objects.boot_definitions import check_import
 from momlint.readers.products.rabbitmq.objects.declarations import (
     EXPORT,
     DeclaredBinding,
@@ -32,20 +31,18 @@ from momlint.readers.products.rabbitmq.objects.declarations import (
     UpstreamSetMember,
     Vhost,
 )
-from momlint.readers.products.rabbitmq.objects.deprecated_features import MASTER_LOCATOR, TRANSIENT_QUEUES
-from momlint.readers.products.rabbitmq.objects.refused_arguments import (
+from momlint.readers.products.rabbitmq.objects.refusals import (
     check_exchange_type,
+    check_import,
     check_operator_policy,
     check_queue_arguments,
+    check_release_limits,
 )
-from momlint.readers.products.rabbitmq.objects.release_limits import check_release_limits
-from momlint.readers.products.rabbitmq.objects.required_keys import check_required_keys, names_vhosts
-from momlint.readers.products.rabbitmq.objects.settings import SettingChecks, refuse
-from momlint.readers.products.rabbitmq.objects.store import DefinitionStore
+from momlint.readers.products.rabbitmq.objects.settings import MASTER_LOCATOR, TRANSIENT_QUEUES, SettingChecks, refuse
+from momlint.readers.products.rabbitmq.objects.store import DefinitionStore, check_required_keys, names_vhosts
 from momlint.readers.products.rabbitmq.objects.users import read_users
 from momlint.readers.products.rabbitmq.reading.durability import declared_durability, limits_durability
-from momlint.readers.products.rabbitmq.syntax.json_objects import JsonInput, JsonObject
-from momlint.readers.products.rabbitmq.syntax.json_syntax import parse_file
+from momlint.readers.products.rabbitmq.syntax.json_objects import JsonInput, JsonObject, parse_file
 from momlint.readers.products.rabbitmq.syntax.patterns import compile_pattern
 from momlint.readers.products.text import wide_encoding_problems
 from momlint.source.gaps import Effect

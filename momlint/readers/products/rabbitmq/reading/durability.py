@@ -1,14 +1,20 @@
-"""Decides whether the messages of a federation link, a shovel or a queue's consumer survive an outage."""
+"""Decides whether the messages of a federation link, a shovel or a queue's consumer survive an outage.
+
+Derives the guarantees of federation links and shovels from their settings.
+"""
 
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from fractions import Fraction
 from typing import TYPE_CHECKING, Final
 
 from momlint.base.phrasing import phrase
 from momlint.model.facts.durability import KEPT, BacklogFailover, Durability, worst
+from momlint.model.facts.link_traits import TLS, standby
 from momlint.model.facts.queue_limits import QUEUE_RULES, Amount, ConfiguredLimit, LimitSetting, QueueLimits
+from momlint.model.network.addresses import read_address
 from momlint.model.network.broker import BrokerView
 from momlint.model.network.durability import lost, lost_by, unknown
 from momlint.model.network.locations import Token
@@ -18,6 +24,7 @@ from momlint.readers.products.rabbitmq.syntax.json_objects import JsonObject
 
 if TYPE_CHECKING:
     from momlint.readers.products.rabbitmq.model import RabbitTerminus
+
 
 _RULES: Final = QUEUE_RULES["rabbitmq"]
 _NO_LIMITS: Final = QueueLimits("rabbitmq")
@@ -156,3 +163,22 @@ def source_durability(broker: BrokerView, source: RabbitTerminus) -> Durability:
         return KEPT
     advice = "bind a durable queue to the exchange, and make it the shovel's source"
     return lost(broker, source.name.at, phrase("temporary-queue"), advice)._replace(is_absent=True)
+
+
+def link_guarantees(ack_mode: Token | None, *ends: Sequence[Token]) -> frozenset[str]:
+    """Return the guarantees of a link, given the URIs of each end. The default ``ack-mode`` is ``on-confirm``."""
+    guarantees = {standby(read_address(*uri).host) for uris in ends for uri in uris[1:]}
+    if any(uris[0].text.startswith("amqps:") for uris in ends if uris):
+        guarantees.add(TLS)
+    mode = "on-confirm" if ack_mode is None else ack_mode.text
+    if mode != "no-ack":
+        guarantees.add("acknowledgements")
+    if mode not in ("no-ack", "on-publish"):
+        guarantees.add("publisher confirms")
+    return frozenset(guarantees)
+
+
+def policy_guarantees(pattern: str) -> frozenset[str]:
+    """Return what a repair must preserve if a policy also federates exchanges or queues that are declared later."""
+    is_one_name = re.fullmatch(r"\^(?:[\w-]|\\\.)+\$", pattern)
+    return frozenset(() if is_one_name else (f"a path that federates every name matching `{pattern}`",))

@@ -19,11 +19,6 @@ from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.container_files import file_prerequisite
 from momlint.readers.products.linker import Linker
 from momlint.readers.products.rabbitmq.model import Federation, has_unread_packaging, rabbit
-from momlint.readers.products.rabbitmq.nodes.boot_settings import (
-    setting_without_backend,
-    unchecked_plugins,
-    unchecked_settings,
-)
 from momlint.readers.products.rabbitmq.nodes.enabled_plugins import (
     AMQP10_PLUGIN,
     EXCHANGE_FEDERATION,
@@ -35,7 +30,12 @@ from momlint.readers.products.rabbitmq.nodes.enabled_plugins import (
 )
 from momlint.readers.products.rabbitmq.nodes.loading import DEFINITIONS_KEYS, MANAGEMENT_KEY, Loading
 from momlint.readers.products.rabbitmq.nodes.node_config import NodeConfig
-from momlint.readers.products.rabbitmq.nodes.setting_checks import file_settings
+from momlint.readers.products.rabbitmq.nodes.starting import (
+    file_settings,
+    setting_without_backend,
+    unchecked_plugins,
+    unchecked_settings,
+)
 from momlint.readers.products.rabbitmq.objects.declarations import RabbitDefinitions
 from momlint.readers.products.rabbitmq.reading.connections import UPSTREAM_PLUGIN
 from momlint.readers.products.rabbitmq.reading.uris import query_of

@@ -1,4 +1,7 @@
-"""Derives the settings of links and streams from values, for chart versions 0.x and for 1.0 and later."""
+"""Derives the settings of links and streams from values, for chart versions 0.x and for 1.0 and later.
+
+Derives the folder of JetStream, and the claim that the chart mounts there, from values.
+"""
 
 from __future__ import annotations
 
@@ -8,14 +11,22 @@ from urllib.parse import quote_plus
 
 from momlint.base.phrasing import phrase
 from momlint.base.versions import Version
+from momlint.readers.formats.filesystem import FixedValues, Volume
 from momlint.readers.formats.kubernetes.model.mappings import build, is_on, merged, pick, section
 from momlint.readers.formats.kubernetes.model.objects import number
 from momlint.readers.formats.kubernetes.model.value_patches import customised
-from momlint.readers.products.nats.packaging.chart.file_store import FileStore, current_file_store, legacy_file_store
-from momlint.source.values import Invalid, Scalar, Table, Value, rewritten
+from momlint.source.values import Invalid, Scalar, Table, Value, rewritten, walk
 
 MAX_REPLICAS = 50
 _PORTS = {"leafnodes": "7422", "websocket": "8080", "mqtt": "1883", "cluster": "6222", "gateway": "7222"}
+
+
+class FileStore(NamedTuple):
+    """The ``store_dir`` that the chart writes, if any, and the volumes of the server, or None if they are unknown."""
+
+    folder: Scalar | None = None
+    volumes: tuple[Volume, ...] | None = None
+    fixed_values: FixedValues | None = None
 
 
 class Servers(NamedTuple):
@@ -239,3 +250,55 @@ def _replicas(cluster: Table) -> int:
 
 def _routes(at: Scalar, name: str, replicas: int, suffix: str) -> list[Value]:
     return [at.with_value(f"nats://{name}-{index}.{suffix}") for index in range(replicas)]
+
+
+def current_file_store(values: Table, at: Scalar) -> FileStore:
+    """Return the file store of chart 1.0 and later. `at` locates its defaults."""
+    jetstream = values.table("config").table("jetstream")
+    store = jetstream.table("fileStore")
+    claim = store.table("pvc")
+    is_enabled, has_claim = _switch(store, default=True), _switch(claim, default=True)
+    folder = None if is_enabled is False else store.scalar("dir") or at.with_value("/data")
+    if is_enabled is None or has_claim is None or _changes(values, "volumeMounts"):
+        return FileStore(folder)
+    if not (folder and has_claim):
+        return FileStore(folder, ())
+    is_patched = claim.get("merge") or claim.get("patch") or _changes(values, "volumeClaimTemplates")
+    fixed = None if is_patched else _fixed_values(claim, at, at.with_value("10Gi"))
+    return FileStore(folder, (_claim(folder, store.at.get("pvc", folder)),), fixed)
+
+
+def legacy_file_store(values: Table, version: Version, at: Scalar) -> FileStore:
+    """Return the file store of chart 0.x, which enables it by default since 0.15."""
+    jetstream = values.table("nats").table("jetstream")
+    store = jetstream.table("fileStorage")
+    is_enabled = _switch(store, default=version.at_least(0, 15))
+    if is_enabled is False:
+        return FileStore(jetstream.scalar("store_dir"), None if values.get("additionalVolumeMounts") else ())
+    folder = store.scalar("storageDirectory") or at.with_value("/data")
+    if not is_enabled:
+        return FileStore(folder)
+    # The default size differs between versions.
+    fixed = None if store.get("existingClaim") else _fixed_values(store, at, None)
+    return FileStore(folder, (_claim(folder, folder),), fixed)
+
+
+def _fixed_values(claim: Table, at: Scalar, default_size: Scalar | None) -> FixedValues:
+    return FixedValues(claim.scalar("size") or default_size, claim.scalar("storageClassName") or at.with_value(""))
+
+
+def _switch(section: Table, *, default: bool) -> bool | None:
+    value = section.scalar("enabled")
+    if value is None:
+        return default
+    return None if value.unset else is_on(section)
+
+
+def _changes(values: Table, field: str) -> bool:
+    """Return whether the values change a field through the pod or the StatefulSet."""
+    texts = (item for key in ("podTemplate", "statefulSet") for item in walk(values.get(key)))
+    return any(field in path or field in text.value for path, text in texts)
+
+
+def _claim(folder: Scalar, at: Scalar) -> Volume:
+    return Volume(folder.value.rstrip("/") or "/", at, is_lasting=True, name="jetstream-data")

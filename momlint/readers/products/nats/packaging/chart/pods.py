@@ -1,26 +1,37 @@
-"""Builds the pods of one release of the NATS chart."""
+"""Builds the pods of one release of the NATS chart.
+
+Reads the Services in the chart's ``extraResources``, and reports other entries that may affect routing.
+
+Describes the pods and budgets of the NATS chart, as its ``pod-template.yaml`` and ``_helpers.tpl`` build them.
+"""
 
 from __future__ import annotations
 
 import json
 import re
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from functools import partial
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from momlint.base.phrasing import phrase
 from momlint.base.versions import parse_version
 from momlint.findings import Problem
+from momlint.readers.formats.kubernetes import BUDGET
+from momlint.readers.formats.kubernetes.charts.workloads import CHART_LABELS
 from momlint.readers.formats.kubernetes.model.cluster import Pod
-from momlint.readers.formats.kubernetes.model.mappings import build, merged
-from momlint.readers.formats.kubernetes.model.objects import KubernetesObject
+from momlint.readers.formats.kubernetes.model.mappings import build, is_on, merged, section
+from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, labels, tables
+from momlint.readers.formats.kubernetes.model.pod_sets import Budget, PodSet, doubt_about
 from momlint.readers.formats.kubernetes.model.value_patches import customised
-from momlint.readers.products.nats.declared import WholeConfiguration
+from momlint.readers.formats.kubernetes.model.workloads import replica_count
+from momlint.readers.formats.kubernetes.placement.budgets import generated_budget
+from momlint.readers.formats.kubernetes.placement.workload_sets import stateful_pods
 from momlint.readers.products.nats.packaging.chart import layouts
-from momlint.readers.products.nats.packaging.chart.extra_resources import outer_names, read_extra_resources
-from momlint.readers.products.nats.packaging.chart.placement import pod_sets
+from momlint.readers.products.nats.packaging.chart.layouts import Servers
+from momlint.readers.products.nats.server import WholeConfiguration
 from momlint.source.generated_text import TextBuilder
-from momlint.source.values import Invalid, Scalar, Table, Value, walk
+from momlint.source.values import Invalid, Scalar, Table, Value, text_at, walk
 
 CONFIG = "/etc/nats-config/nats.conf"
 #: The largest number of values in the configuration after patches.
@@ -30,6 +41,15 @@ _UNMODELLED = re.compile(
     r"(?:container|podTemplate|statefulSet)\.(?:patch|merge\.(?:.*\.)?(?:containers|command|args|ports))\b"
     r"|(?:config|container|service)\..*\$tplYaml"
 )
+
+#: Matches ``key.path=value`` in a stream that copies messages, another server, or a Service that was not read.
+_ROUTING = re.compile(
+    r"^spec\.(?:mirror|sources|republish)\b|\b(?:mirror|sources|republish)\"?:|--(?:mirror|source|republish|routes)\b"
+    r"|image[=:] *(?:\S*/)?nats(?::|$)|kind[=:] *Service\b|^\$tplYaml\w*=\s*\{\{-? *(?:include|tpl|toYaml)"
+)
+_LINK_PORTS = ("leafnodes", "cluster", "gateway", "websocket", "mqtt")
+
+_INSTANCE: Final = "app.kubernetes.io/instance"
 
 
 class NatsRelease(NamedTuple):
@@ -172,3 +192,119 @@ class _Writer:
             self.builder.copy(value, 3, len(value.value) - 3)
         else:
             self.builder.add_json(value, at)
+
+
+def read_extra_resources(values: Table, config: Table) -> tuple[list[str], list[Problem]]:
+    """Return the additional host names of a release, and a problem for each entry that is not read."""
+    names, problems = [], []
+    ports = {key: block.string("port") for key in _LINK_PORTS if isinstance(block := config.get(key), Table)}
+    for entry in values.entries("extraResources"):
+        hosts = _hosts(entry, ports) if isinstance(entry, Table) and entry.get("kind") else None
+        if hosts is not None:
+            names += hosts
+        elif at := next(
+            (scalar for path, scalar in walk(entry) if _ROUTING.search(f"{'.'.join(path)}={scalar.value}")), None
+        ):
+            message = phrase("extra-resource")
+            problems.append(at._replace(end=at.start).problem(message, "check the output of `helm template` instead"))
+    return names, problems
+
+
+def _hosts(resource: Table, ports: dict[str, str]) -> list[str] | None:
+    """Return the names of a Service for the release's link ports. Return None for anything that needs rendering."""
+    if resource.string("kind") != "Service" or "externalName" in (spec := resource.table("spec")):
+        return None
+    pairs = [
+        (service_port.string("port"), service_port.string("targetPort") or service_port.string("port"))
+        for service_port in tables(spec, "ports")
+    ]
+    links = [(port, ports.get(target, target)) for port, target in pairs if ports.get(target, target) in ports.values()]
+    if not links:
+        return []
+    metadata = resource.table("metadata")
+    if isinstance(metadata.get("name"), Table) or any(port != target for port, target in links):
+        return None
+    return [metadata.string("name"), *outer_names(resource)]
+
+
+def outer_names(service: Table) -> list[str]:
+    """Return the names and addresses of a Service outside its cluster."""
+    annotations = service.table("metadata").table("annotations")
+    names = [name for key in annotations if key.endswith("/hostname") for name in annotations.string(key).split(",")]
+    return [name.strip(" .") for name in (*names, service.table("spec").string("loadBalancerIP")) if name]
+
+
+def pod_sets(
+    owner: KubernetesObject, values: Table, servers: Servers, selector: Mapping[str, str], *, is_legacy: bool
+) -> list[PodSet]:
+    """Return the servers, which the chart selects by the labels `selector`, and its tool pod. May raise `Invalid`."""
+    at = owner.name
+    if is_legacy:
+        raise Invalid(at, "its chart is older than 1.0")
+    stateful_set = build(at, spec=build(at, template=_template(values, selector, at)))
+    spec = customised(stateful_set, values.table("statefulSet")).table("spec")
+    # A values file is no object of an operator, and does not state the name of its release.
+    guessed = () if owner.operator else (_INSTANCE,)
+    members = PodSet(
+        owner=owner,
+        cluster_names=[servers.name, selector["app.kubernetes.io/name"], selector[_INSTANCE]],
+        at=section(values, "config.cluster").scalar("replicas") or at,
+        pods=stateful_pods(f"{servers.name}-{ordinal}" for ordinal in range(servers.replicas)),
+        labels=labels(section(spec, "template.metadata.labels")),
+        spec=section(spec, "template.spec"),
+        selector={key: value for key, value in selector.items() if key not in guessed},
+        guessed_labels=guessed,
+        affinity_place="`podTemplate.merge.spec` of the chart's values",
+        spread_place="`podTemplate.merge.spec` of the chart's values",
+        drain_advice="set `podDisruptionBudget.enabled: true` in the chart's values",
+        budgets=[*_budgets(owner, values, servers.name, selector)],
+        is_size_known=replica_count(spec, servers.replicas) == servers.replicas,
+        doubt=doubt_about(owner),
+    )
+    if not _is_enabled(values.table("natsBox")):
+        return [members]
+    box = PodSet(
+        owner=owner,
+        cluster_names=[f"{servers.name}-box"],
+        at=at,
+        pods={f"{servers.name}-box": {}},
+        labels={**_labels(values, selector), "app.kubernetes.io/component": "nats-box"},
+        guessed_labels=guessed,
+        are_members=False,
+    )
+    return [members, box]
+
+
+def _labels(values: Table, selector: Mapping[str, str]) -> dict[str, str]:
+    return {**labels(section(values, "global.labels")), **selector, **CHART_LABELS}
+
+
+def _template(values: Table, selector: Mapping[str, str], at: Scalar) -> Table:
+    options = values.table("podTemplate")
+    by_key = options.table("topologySpreadConstraints")
+    constraints: list[Value] = []
+    for key in sorted(key for key in by_key if by_key[key] is not None):
+        place = by_key.at[key]
+        added = build(place, topologyKey=place, labelSelector=build(place, matchLabels=build(place, **selector)))
+        constraints.append(merged(by_key.table(key), added))
+    metadata = build(at, labels=build(at, **_labels(values, selector)))
+    return customised(build(at, metadata=metadata, spec=build(at, topologySpreadConstraints=constraints)), options)
+
+
+def _budgets(owner: KubernetesObject, values: Table, name: str, selector: Mapping[str, str]) -> Iterator[Budget]:
+    options, at = values.table("podDisruptionBudget"), values.at.get("podDisruptionBudget", owner.name)
+    if _is_enabled(options):
+        spec = build(at, maxUnavailable="1", selector=build(at, matchLabels=build(at, **selector)))
+        body = customised(build(at, spec=spec), options)
+        advice = "make `maxUnavailable: {count}` the only limit in `podDisruptionBudget.merge.spec`"
+        yield Budget(generated_budget(owner, at.with_value(options.string("name") or name), body), advice=advice)
+    for entry in values.entries("extraResources"):
+        mention = next((value for _, value in walk(entry) if BUDGET in value.value), None)
+        if mention and isinstance(entry, Table):
+            own_name = mention.with_value(text_at(entry, "metadata", "name") or "extraResources")
+            doubt = "" if mention.value == BUDGET else "a template in `extraResources` creates a budget"
+            yield Budget(generated_budget(owner, own_name, entry), doubt)
+
+
+def _is_enabled(options: Table) -> bool:
+    return "enabled" not in options or is_on(options)

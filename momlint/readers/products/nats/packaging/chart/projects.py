@@ -3,15 +3,22 @@
 Each values file becomes a `Project`. A file for one environment, such as ``values-prod.yaml``, is a variant of the
 project of its base file. `_Reader` merges the values as Helm does, and describes each release as a ``HelmRelease`` for
 the Kubernetes reader.
+
+Finds the release name and namespace of a values file, which the file itself does not state.
+
+Applies the ``--set`` options of a ``helm`` command to a release's values.
 """
 
 from __future__ import annotations
 
+import os
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from glob import escape
+from typing import NamedTuple
 
 from momlint.base.access import Access
+from momlint.base.labels import VARIANT_WORDS
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.readers.formats import unread
@@ -22,18 +29,27 @@ from momlint.readers.formats.kubernetes.discovery.repository import ManifestRepo
 from momlint.readers.formats.kubernetes.model.cluster import dns_names
 from momlint.readers.formats.kubernetes.model.mappings import build, is_on, merged, section
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, tables
+from momlint.readers.formats.kubernetes.model.value_patches import with_setting
 from momlint.readers.formats.kubernetes.parsing.manifests import read_manifest
 from momlint.readers.formats.model import Project
 from momlint.readers.products.nats.packaging.chart.layouts import is_current, is_legacy
 from momlint.readers.products.nats.packaging.chart.pods import NatsRelease
-from momlint.readers.products.nats.packaging.chart.release_names import (
-    ChartInstallation,
-    installation_of,
-    split_environment,
-)
-from momlint.readers.products.nats.packaging.chart.set_options import apply_options
-from momlint.source.values import Invalid, Scalar, Table, folder_of, join, walk
+from momlint.source.values import Invalid, Scalar, Table, Value, folder_of, join, walk
 from momlint.source.yaml_values import parse
+
+_GENERIC = frozenset(("values", "nats", "helm", "chart", "charts", "k8s", "kubernetes", "deploy", "config", ""))
+_COMMAND = re.compile(r"\bhelm +(?:install|upgrade)\b(.{1,2000})")
+#: An option of ``helm`` with its value, such as ``-f values.yaml``, or a switch, such as ``--wait``.
+_HELM_OPTION = re.compile(r" (?:-[fn]|--(?:values|namespace|set\S*|version|kube\S*|timeout|repo))[ =]+\S+| -\S+")
+
+#: Matches ``--set-string a=1,b="x y"``. The groups hold the optional suffix (``-string``) and the assignments.
+_SET_OPTION = re.compile(r"""\s--set(-\w+)?[ =]+((?:"[^"]*"|'[^']*'|\$\([^)]*\)|[^\s"';])+)""")
+_ASSIGNMENT = re.compile(r"(?:\\,|\{[^{}]*\}|[^,])+")
+#: A shell or Make variable. Group 1 holds the content of ``${NAME}`` or ``$(NAME)``, and group 2 the name in ``$NAME``.
+_VARIABLE = re.compile(r"\$[{(]([^})]*)[})]|\$(\w+)")
+_ROUTING = re.compile(
+    r"(?:^|\.)(?:config|cluster|leafnodes|gateway|auth|mappings|extraRoutes|extraResources|\w+Override|env|image)\b|^\$"
+)
 
 
 def read(files: Sequence[str], access: Access, variables: Mapping[str, str], products: Products) -> list[Project]:
@@ -233,3 +249,114 @@ def _resource(release: NatsRelease, at: Scalar) -> KubernetesObject:
         body=body,
         has_namespace=False,
     )
+
+
+class ChartInstallation(NamedTuple):
+    """A release's name and namespace. `earlier` lists the values files that its command passes first.
+
+    `commands` are all commands that install the file. `charts` are the folders that may hold a local chart.
+    """
+
+    name: str
+    namespace: str = "default"
+    is_stated: bool = False
+    earlier: tuple[str, ...] = ()
+    commands: tuple[Scalar, ...] = ()
+    charts: tuple[str, ...] = ()
+
+
+def split_environment(file: str) -> tuple[str, str]:
+    """Split ``a/values-prod.yaml`` into ``a/values.yaml`` and ``prod``. Other files have an empty environment."""
+    stem, suffix = os.path.splitext(os.path.basename(file))
+    for word in re.split("[._-]", stem):
+        if word in VARIANT_WORDS:
+            rest = re.sub(rf"[._-]{word}(?![^._-])|^{word}(?:[._-]|$)", "", stem)
+            return join(folder_of(file), (rest or "values") + suffix), word
+    return file, ""
+
+
+def installation_of(file: str, access: Access) -> ChartInstallation:
+    """Return how a nearby ``helm`` command installs a file. Without one, derive a name from the file's path."""
+    path = os.path.abspath(file).replace(os.sep, "/")
+    installations = []
+    for located in _commands(file, access):
+        command = re.sub("[\"']", "", located.value)
+        files = re.findall(r" (?:-f|--values)[ =]+(\S+)", command)
+        # Find `file` among the command's values files. Their paths may start with a variable or with `../`.
+        tails = [re.sub(r"^.*\$[^/]*/|^(?:\.+/)+", "", values_file) for values_file in files]
+        index = next((index for index, tail in enumerate(tails) if path.endswith(f"/{tail}")), None)
+        # The operands are the release name and the chart, which is captured if it is a local folder.
+        name = re.match(r" *([a-z0-9-]+) +(\.\S+)?", _HELM_OPTION.sub("", command))
+        if index is not None:
+            namespace = re.search(r" (?:-n|--namespace)[ =]+([a-z0-9-]+)", command)
+            earlier = (
+                join(folder_of(file), os.path.relpath(values_file, folder_of(files[index])))
+                for values_file in files[:index]
+            )
+            folders = (located.source.folder, join(located.source.folder, ".."))
+            charts = tuple(join(folder, name[2]) for folder in folders) if name and name[2] else ()
+            stated = name[1] if name else _name_from_path(file, access), namespace[1] if namespace else "default"
+            installations.append(ChartInstallation(*stated, bool(name), tuple(earlier), (located,), charts))
+    if not installations:
+        return ChartInstallation(_name_from_path(file, access))
+    installations.sort(key=lambda installation: not installation.is_stated)
+    return installations[0]._replace(commands=tuple(installation.commands[0] for installation in installations))
+
+
+def _name_from_path(file: str, access: Access) -> str:
+    parts = os.path.splitext(os.path.relpath(split_environment(file)[0], access.root_for(file)))[0].split(os.sep)
+    names = (
+        "-".join(word for word in re.split("[^a-z0-9]", part.lower()) if word not in _GENERIC) for part in parts[::-1]
+    )
+    return next(filter(None, names), "nats")
+
+
+def _commands(file: str, access: Access) -> Iterator[Scalar]:
+    """Yield the arguments of each ``helm install`` or ``helm upgrade`` in the shell scripts and Makefiles near a file.
+
+    The search covers the file's folder, the two folders above it, and the ``scripts`` folder in each of them.
+    """
+    folders = [join(folder_of(file), "../" * depth + sub) for depth in range(3) for sub in ("", "scripts")]
+    for folder in filter(access.has, folders):
+        for name in access.anew().find(f"{escape(folder)}/*"):
+            if name.endswith((".sh", "Makefile")) and access.has(name) and b"helm " in access.read(name):
+                source = open_source(join("", name), access)
+                # Replace comment lines, line continuations and tabs with as many spaces, which keeps the offsets.
+                text = re.sub(r"(?m)^[ \t]*#.*|\\\r?\n|\t", lambda match: " " * len(match[0]), source.text.text)
+                yield from (Scalar(match[1], source, *match.span(1)) for match in _COMMAND.finditer(text))
+
+
+def apply_options(values: Table, commands: Sequence[Scalar], problems: list[Problem]) -> Table:
+    """Apply the options of the first command. Report unread options, and other commands with different ones."""
+    if not commands:
+        return values
+    options = list(_options(commands[0]))
+    help_ = "move these settings to a values file"
+    for kind, option in options:
+        path, _, text = option.value.partition("=")
+        if kind in ("-json", "-file") or "${" in path:
+            problems.append(option.problem(phrase("set-option-not-read"), help_))
+            continue
+        value: Value = None if text == "null" else option.with_value(text)._replace(plain=not kind)
+        if text.startswith("{"):
+            value = [option.with_value(part) for part in text[1:-1].split(",") if part]
+        values = with_setting(values, option.with_value(path), value)
+    for command in commands[1:]:
+        if {assignment.value for _, assignment in _options(command)} != {assignment.value for _, assignment in options}:
+            message = phrase("other-set-options")
+            problems.append(command._replace(end=command.start).problem(message, help_))
+    return values
+
+
+def _options(command: Scalar) -> Iterator[tuple[str, Scalar]]:
+    """Yield the option's suffix and the ``path=value`` of each assignment that may affect routing."""
+    for match in _SET_OPTION.finditer(command.value):
+        text = re.sub(r"""["']|\\(?=[\[\]])""", "", match[2])
+        if "'" not in match[2]:
+            text = _VARIABLE.sub(
+                lambda variable: "${" + re.split(r"\W", variable[1] or variable[2] or "value")[0] + "}", text
+            )
+        for assignment in _ASSIGNMENT.findall(text):
+            if _ROUTING.search(assignment.partition("=")[0]):
+                start, end = (command.start + offset for offset in match.span(2))
+                yield match[1] or "", Scalar(assignment.replace("\\,", ","), command.source, start, end)

@@ -11,6 +11,11 @@ Releases 2.14.10 and 2.15.3 correct that, in ``loadMsgDenyFilterIfNeeded``.
 
 Before 2.10.23, a hub server tells its cluster only about the first subscription to a subject. If that one comes from a
 leaf cluster, the other hub servers do not ask this cluster for the subject, although it has subscribers elsewhere.
+
+Records the hop facts of linked servers: their listeners, connections and limits.
+
+The checks use them to decide whether one server can connect and send to another. They are recorded last, because only
+linking shows how a server is deployed.
 """
 
 from __future__ import annotations
@@ -30,30 +35,33 @@ from momlint.model.network.peers import Linked, Peers
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.linker import Linker
 from momlint.readers.products.nats.clients import attach_clients
-from momlint.readers.products.nats.hop_facts import state_hop_facts
-from momlint.readers.products.nats.hub_addresses import LEARNT, hub_choices, hub_cluster, hub_order, user_at
+from momlint.readers.products.nats.connections import Connections, learnt_connections
 from momlint.readers.products.nats.jetstream.passages import Gate
 from momlint.readers.products.nats.jetstream.placement import record_memberships
 from momlint.readers.products.nats.jetstream.routes import link_streams
-from momlint.readers.products.nats.leaf_faults import (
+from momlint.readers.products.nats.leaf_remotes import LEARNT, hub_choices, hub_cluster, hub_order, log_in, user_at
+from momlint.readers.products.nats.leaf_transit import link_transit
+from momlint.readers.products.nats.limits import state_admission, state_size_limits
+from momlint.readers.products.nats.link_faults import (
     check_cluster_names,
+    check_leaf_names,
+    check_lone_servers,
+    check_mesh_names,
     gateway_forest,
     report_cycle,
     report_second,
     shares_cluster_name,
 )
-from momlint.readers.products.nats.leaf_transit import link_transit
-from momlint.readers.products.nats.logins import log_in
-from momlint.readers.products.nats.lone_servers import check_lone_servers
+from momlint.readers.products.nats.listeners import describe_listeners
 from momlint.readers.products.nats.mappings import apply_mappings
 from momlint.readers.products.nats.mesh_imports import link_mesh_imports
-from momlint.readers.products.nats.mesh_links import MeshLinks, name_sole_wires
+from momlint.readers.products.nats.mesh_links import MeshLinks, name_sole_wires, restrict_routes
 from momlint.readers.products.nats.meshes import Meshes, RouteHandle, id_prefix
 from momlint.readers.products.nats.operator_mode import check_resolvers
 from momlint.readers.products.nats.permissions import SubjectRule, reachable
-from momlint.readers.products.nats.route_permissions import restrict_routes
 from momlint.readers.products.nats.server import LeafRemote, NatsUser, core_durability, server_of
-from momlint.readers.products.nats.server_names import check_leaf_names, check_mesh_names
+from momlint.readers.products.nats.starting import setting_faults
+from momlint.readers.products.nats.stated_values import StatedValues
 from momlint.readers.products.nats.subjects import covers, is_wild, matches_literally
 from momlint.readers.products.refused_links import report_refused
 from momlint.readers.products.settings import NOT_MODELLED
@@ -442,3 +450,18 @@ def _check_shared_accounts(remotes: Sequence[_Remote]) -> None:
                 message = phrase("remotes-share-account")
                 help_ = "upgrade both servers, or use a different hub account for each remote"
                 report_refused(broker, leaf.at, message, help_, broker.related(first.at, "the other remote"))
+
+
+def state_hop_facts(meshes: Meshes) -> None:
+    """State the listeners, connections and size limits of every server, and the settings that stop it."""
+    linker = meshes.linker
+    values = {broker.id: StatedValues(broker) for broker in linker.brokers}
+    state_admission(linker)
+    for broker in linker.brokers:
+        describe_listeners(broker, values[broker.id])
+        Connections(broker, values[broker.id], linker).add()
+        if server_of(broker).launch.is_stock and values[broker.id].is_whole and broker.ports_known:
+            broker.prerequisites += setting_faults(broker, values[broker.id])
+    for broker, connection in learnt_connections(meshes, values):
+        broker.connections.append(connection)
+    state_size_limits(linker, values)

@@ -3,17 +3,83 @@
 One refused value fails the whole import. The tables list the values that are known to be safe. `check_import` records
 every other value as unchecked, and also as refused if it is certainly invalid. The keys and types follow the validation
 in RabbitMQ 4.2.5.
+
+Reports the types, queue arguments and operator policy keys that RabbitMQ refuses (MOM813). Confirmed on 4.2.5.
+
+Reports the declarations that exceed a limit of the broker's release, or have a key that it lacks (MOM813).
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
-from momlint.readers.products.rabbitmq.objects.declarations import RabbitDefinitions
+from momlint.base.phrasing import phrase
+from momlint.base.versions import Version
+from momlint.findings import Severity
+from momlint.model.facts import rabbitmq_releases as releases
+from momlint.model.network.locations import At, Token
+from momlint.readers.products.builder import BrokerBuilder
+from momlint.readers.products.rabbitmq.objects.declarations import EXPORT, RabbitDefinitions
+from momlint.readers.products.rabbitmq.objects.settings import assumption, refuse
+from momlint.readers.products.rabbitmq.objects.store import DefinitionStore
+from momlint.readers.products.rabbitmq.objects.users import ACTIONS
 from momlint.readers.products.rabbitmq.syntax.json_objects import JsonObject
+from momlint.source.placeholders import unknown_names
 from momlint.source.values import Scalar
+
+_SAFE_QUERY: Final = (
+    "(?:heartbeat|connection_timeout)=[0-9]+|verify=verify_(?:peer|none)"
+    "|(?:cacertfile|certfile|keyfile|server_name_indication|auth_mechanism|sasl|hostname)=[^&]+"
+)
+#: Some releases before 4.0 refuse these keys.
+_RECENT: Final = frozenset(
+    (
+        "bind-nowait", "channel-use-mode", "consumer-timeout", "dead-letter-strategy", "dest-predeclared", "max-age",
+        "queue-leader-locator", "queue-type", "queue-version", "resource-cleanup-mode", "src-predeclared",
+    )
+)  # fmt: skip
+_SECTIONS: Final = (
+    "users", "vhosts", "permissions", "topic_permissions", "exchanges", "queues", "bindings", "policies", "parameters",
+)  # fmt: skip
+
+_EXCHANGE_TYPES: Final = ("direct", "fanout", "headers", "topic")
+#: The built-in types, those of commercial editions, the names of modules, and what some exports write for the default.
+_QUEUE_TYPE: Final = re.compile(r"classic|quorum|stream|delayed|jms|rabbit_\w+|undefined|")
+#: The queue types that support each argument. The other types refuse it. An argument that no type knows is ignored.
+_SUPPORTED_BY: Final = {
+    **dict.fromkeys(
+        (
+            "x-expires", "x-message-ttl", "x-dead-letter-exchange", "x-dead-letter-routing-key", "x-max-length",
+            "x-overflow", "x-single-active-consumer",
+        ),
+        ("classic", "quorum"),
+    ),
+    **dict.fromkeys(("x-max-priority", "x-queue-mode", "x-queue-version", "x-queue-master-locator"), ("classic",)),
+    **dict.fromkeys(
+        (
+            "x-dead-letter-strategy", "x-max-in-memory-length", "x-max-in-memory-bytes", "x-quorum-initial-group-size",
+            "x-delivery-limit",
+        ),
+        ("quorum",),
+    ),
+    **dict.fromkeys(("x-max-age", "x-stream-max-segment-size-bytes", "x-initial-cluster-size"), ("stream",)),
+}  # fmt: skip
+#: The beginnings of the policy keys that an operator policy cannot have.
+_ONLY_IN_POLICIES: Final = (
+    "alternate-exchange", "dead-letter-", "federation-upstream", "queue-mode", "queue-leader-locator",
+    "queue-master-locator", "max-age", "stream-", "initial-cluster-size",
+)  # fmt: skip
+
+#: The keys of each section that hold a regular expression.
+_PATTERNS: Final = {
+    "permissions": ACTIONS,
+    "topic_permissions": ("read", "write"),
+    "policies": ("pattern",),
+    "operator_policies": ("pattern",),
+}
+_LINKS: Final = ("shovel", "federation-upstream")
 
 
 class _Rule(NamedTuple):
@@ -36,10 +102,6 @@ _PREFETCH: Final = _Rule("number", "[0-9]{1,4}")
 _ACK_MODE: Final = _Rule("string", "on-confirm|on-publish|no-ack", is_exact=True)
 #: A negative limit is no limit, and 0 is reported separately. A small limit is unsafe: links may exhaust it.
 _CONNECTION_LIMIT: Final = _Rule("number", "-[0-9]+|0|[1-9][0-9]+")
-_SAFE_QUERY: Final = (
-    "(?:heartbeat|connection_timeout)=[0-9]+|verify=verify_(?:peer|none)"
-    "|(?:cacertfile|certfile|keyfile|server_name_indication|auth_mechanism|sasl|hostname)=[^&]+"
-)
 _URI: Final = _Rule("string", rf"[^?\s]*(?:\?(?:(?:{_SAFE_QUERY})(?:&|$))*)?")
 
 _LIMITS: Final = {
@@ -108,13 +170,6 @@ _TARGETS: Final[Mapping[str, _Rules]] = {
     "amqp10": {"dest-address": _STRING, **_HEADERS},
     "local": _NAMED_TARGET,
 }
-#: Some releases before 4.0 refuse these keys.
-_RECENT: Final = frozenset(
-    (
-        "bind-nowait", "channel-use-mode", "consumer-timeout", "dead-letter-strategy", "dest-predeclared", "max-age",
-        "queue-leader-locator", "queue-type", "queue-version", "resource-cleanup-mode", "src-predeclared",
-    )
-)  # fmt: skip
 #: The keys of an entry. An import ignores the keys that it does not know.
 _ENTRY: Final = {
     **dict.fromkeys(("name", "vhost", "user", "source", "destination", "routing_key", "pattern"), _STRING),
@@ -122,9 +177,6 @@ _ENTRY: Final = {
     **dict.fromkeys(("durable", "auto_delete", "internal"), _BOOLEAN),
     "priority": _INTEGER,
 }
-_SECTIONS: Final = (
-    "users", "vhosts", "permissions", "topic_permissions", "exchanges", "queues", "bindings", "policies", "parameters",
-)  # fmt: skip
 #: The arguments of each section. Only a name with ``x-`` can have a meaning that is not listed.
 _ARGUMENTS: Final[Mapping[str, _Rules]] = {
     "queues": _QUEUE_ARGUMENTS,
@@ -236,3 +288,104 @@ def _kind(entry: JsonObject, key: str) -> str:
     if text in ("true", "false"):
         return "boolean"
     return "number" if re.fullmatch(r"-?[0-9][0-9.]*", text) else ""
+
+
+def check_queue_arguments(arguments: JsonObject, queue_type: str, version: Version) -> None:
+    """Report the first argument that makes a declaration fail. `queue_type` is empty if it is unknown."""
+    broker = arguments.document.broker
+    if "x-dead-letter-routing-key" in arguments and "x-dead-letter-exchange" not in arguments:
+        at = arguments.key("x-dead-letter-routing-key").at
+        refuse(broker, at, phrase("dead-letter-key-alone"), "add `x-dead-letter-exchange`, or set both in a policy")
+    elif arguments.string("x-expires") == "0":
+        refuse(broker, arguments.key("x-expires").at, phrase("zero-expires"), "remove it to keep the queue")
+    elif arguments.string("x-queue-version") == "1" and version.numbers >= (4, 3) and version.source != EXPORT:
+        # The release notes also list `x-queue-mode`, but the source of 4.3.0 and 4.3.5 accepts it.
+        refuse(broker, arguments.key("x-queue-version").at, phrase("removed-queue-version"), "remove the argument")
+    elif (stated := arguments.unchecked("x-queue-type")) and _is_unknown_type(stated.text):
+        message = phrase("unknown-type", kind="queue", name=stated.text[:80])
+        refuse(broker, stated.at, message, "write `classic`, `quorum` or `stream`")
+    elif queue_type in ("classic", "quorum", "stream") and _is_confirmed(version):
+        for name in arguments.table:
+            if queue_type not in _SUPPORTED_BY.get(name, (queue_type,)):
+                message = phrase("argument-of-other-type", kind=queue_type, name=name)
+                refuse(broker, arguments.key(name).at, message, "remove the argument, or change `x-queue-type`")
+                return
+
+
+def check_exchange_type(broker: BrokerBuilder, kind: Token) -> None:
+    """Report an exchange type that is not built in. The types of plugins start with ``x-``."""
+    if kind.text not in _EXCHANGE_TYPES and not kind.text.startswith("x-") and not unknown_names(kind.text):
+        message = phrase("unknown-type", kind="exchange", name=kind.text[:80])
+        refuse(broker, kind.at, message, "write `direct`, `fanout`, `headers` or `topic`")
+
+
+def check_operator_policy(definition: JsonObject) -> None:
+    """Report the first key that only an ordinary policy can have."""
+    if key := next((key for key in definition.table if key.startswith(_ONLY_IN_POLICIES)), None):
+        message = phrase("key-of-ordinary-policy", key=key)
+        refuse(definition.document.broker, definition.key(key).at, message, "move the key to an ordinary policy")
+
+
+def _is_unknown_type(name: str) -> bool:
+    return not (_QUEUE_TYPE.fullmatch(name) or unknown_names(name))
+
+
+def _is_confirmed(version: Version) -> bool:
+    """Return whether the table of arguments holds for a release. Other releases support other arguments."""
+    return version.at_least(4) and version.numbers[:2] <= (4, 2)
+
+
+class _Excess(NamedTuple):
+    at: At
+    what: str
+    advice: str
+
+
+def check_release_limits(store: DefinitionStore, definitions: RabbitDefinitions) -> None:
+    """Report each refused value. Without a known release, the finding is a warning about the current one."""
+    version = definitions.version
+    severity = None if version.numbers else Severity.WARNING
+    for at, what, advice in (*_long_patterns(store, version), *_binding_keys(definitions), *_links(store, version)):
+        message = phrase("refused-by-release", what=what, assumption=assumption(definitions))
+        store.document.broker.report("MOM813", at, message, advice, severity=severity)
+
+
+def _long_patterns(store: DefinitionStore, version: Version) -> Iterator[_Excess]:
+    for section, keys in _PATTERNS.items():
+        for _, entry in store.objects(section):
+            for key in keys:
+                size = releases.pattern_bytes(entry.string(key))
+                if releases.PATTERN_BYTES.refuses(size, version) and not unknown_names(entry.string(key)):
+                    most = releases.PATTERN_BYTES.of(version)
+                    what = phrase("pattern-too-long", key=key, size=f"{size:,}", most=f"{most:,}")
+                    yield _Excess(
+                        entry.key(key).at, what, "write the parts that names share only once: `^shop-(eu|us)$`"
+                    )
+
+
+def _binding_keys(definitions: RabbitDefinitions) -> Iterator[_Excess]:
+    limit, version = releases.HASH_WILDCARDS, definitions.version
+    for vhost in definitions.vhosts.values():
+        for binding in vhost.bindings:
+            source, count = vhost.exchanges.get(binding.source.text), releases.hash_wildcards(binding.key.text)
+            if limit.refuses(count, version) and source and source.kind == "topic" and not source.assumed:
+                what = phrase("too-many-hashes", count=count, most=limit.of(version))
+                yield _Excess(binding.key.at, what, "bind several keys with fewer `#`, or write `*` for one word")
+
+
+def _links(store: DefinitionStore, version: Version) -> Iterator[_Excess]:
+    for _, entry in store.objects("parameters"):
+        value = entry.unchecked_child("value") if entry.string("component") in _LINKS else None
+        if value is None:
+            continue
+        for key in value.table:
+            if needed := releases.release_needed(key, version):
+                what = phrase("key-of-later-release", key=key, release=needed)
+                yield _Excess(value.key(key).at, what, f"run RabbitMQ {needed} or later, or remove the key")
+        if (hops := value.unchecked("max-hops")) and _has_too_many_hops(hops, version):
+            what = phrase("too-many-hops", most=f"{releases.MAX_HOPS.of(version):,}")
+            yield _Excess(hops.at, what, "write the number of links in the longest route")
+
+
+def _has_too_many_hops(hops: Token, version: Version) -> bool:
+    return hops.text.isdecimal() and releases.MAX_HOPS.refuses(int(hops.text[:20]), version)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from operator import itemgetter
 
-from momlint.readers.products.rabbitmq.exchanges.names import is_direct_reply
+from momlint.readers.products.rabbitmq.exchanges.topics import is_direct_reply
 from momlint.readers.products.rabbitmq.linking.peers import ResolvedFederation, VhostId, Wiring
 from momlint.readers.products.rabbitmq.objects.declarations import BUILT_IN, RabbitQueue, Vhost
 from momlint.readers.products.rabbitmq.reading.definitions import with_policies

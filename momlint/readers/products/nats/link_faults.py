@@ -1,16 +1,25 @@
-"""Reports leaf node cycles and conflicting cluster names."""
+"""Reports leaf node cycles and conflicting cluster names.
+
+Reports servers that cannot stay connected because they have the same ``server_name``.
+
+Reports the containers whose routes reach no other server, and to which no other server has a route.
+"""
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Hashable, Iterable, Sequence
 from itertools import chain
 from typing import TypeAlias
 
 from momlint.base.phrasing import phrase
 from momlint.base.search import shortest_paths
+from momlint.model.facts.choices import Isolation
 from momlint.model.network.locations import At
+from momlint.readers.formats.containers import Container
 from momlint.readers.products.builder import BrokerBuilder
+from momlint.readers.products.linker import Linker
+from momlint.readers.products.lone_members import report_lone_member
 from momlint.readers.products.nats.meshes import Meshes, block_at
 from momlint.readers.products.nats.server import LeafRemote, server_of
 from momlint.readers.products.nats.validation import assumed
@@ -128,3 +137,78 @@ def check_cluster_names(mesh: Meshes, brokers: Sequence[BrokerBuilder]) -> None:
             help_ = "give each cluster a unique name, or join them with routes if they are one cluster"
             related = other.related(at, "the same name")
             report_same_name(broker, name, message, help_, "taken by another cluster", related)
+
+
+def check_mesh_names(meshes: Meshes) -> None:
+    """Report servers of one mesh that have the same name."""
+    first: dict[tuple[str, str], BrokerBuilder] = {}
+    for broker in meshes.brokers:
+        if name := server_of(broker).name:
+            other = first.setdefault((meshes.meshes.of[broker.id], name.text), broker)
+            if other is not broker:
+                message = phrase("duplicate-server-name", name=name.text)
+                _report(broker, other, message, meshes.linker)
+
+
+def check_leaf_names(leaves: Iterable[tuple[BrokerBuilder, Hashable]], linker: Linker) -> None:
+    """Report unclustered leaf nodes with the same name. Each comes with a key for its hub and accounts.
+
+    The hub takes the second for a reconnection of the first, and closes the older connection (confirmed on 2.9.10).
+    """
+    first: dict[Hashable, BrokerBuilder] = {}
+    reported = set()
+    for broker, uplink in leaves:
+        server = server_of(broker)
+        if server.name and server.cluster_at is None and broker.id not in reported:
+            other = first.setdefault((uplink, server.name.text), broker)
+            if other is not broker and _run_together(broker, other):
+                reported.add(broker.id)
+                message = phrase("duplicate-leaf-name", name=server.name.text)
+                _report(broker, other, message, linker)
+
+
+def _run_together(broker: BrokerBuilder, other: BrokerBuilder) -> bool:
+    """Return false for what may be two versions of one server: loose files with one port, or separate projects."""
+    if broker.project or other.project:
+        return broker.project == other.project
+    return server_of(broker).ports.get("client") != server_of(other).ports.get("client")
+
+
+def _report(broker: BrokerBuilder, other: BrokerBuilder, message: str, linker: Linker) -> None:
+    name, other_name = server_of(broker).name, server_of(other).name
+    assert name is not None
+    assert other_name is not None
+    help_, first = "give each server a unique name", other.related(other_name.at, "the same name")
+    if first == broker.related(name.at, "the same name"):
+        label = f"`{linker.peers.name_of(other)}` and `{linker.peers.name_of(broker)}` both use this setting"
+        report_same_name(broker, name, message, f"{help_}, for example through an environment variable", label)
+    else:
+        report_same_name(broker, name, message, help_, "taken by another server", first)
+
+
+def check_lone_servers(linker: Linker) -> None:
+    """Add a broken prerequisite to each such server. One route in either direction is enough to join a cluster."""
+    routes = {
+        broker: [url.address for url in server_of(broker).urls if url.kind == "cluster"]
+        for broker in linker.brokers
+        if "cluster" in server_of(broker).ports
+    }
+    if any(address.unknown for addresses in routes.values() for address in addresses):
+        return
+    dialled = {
+        target
+        for broker, addresses in routes.items()
+        for address in addresses
+        if (target := linker.broker_at(broker, address)) is not broker
+    }
+    for broker, addresses in routes.items():
+        if broker not in dialled:
+            report_lone_member(broker, addresses, routes, linker)
+
+
+def isolation(broker: BrokerBuilder, _container: Container) -> Isolation | None:
+    """Describe replicas that dial no other server. A route, a gateway or a leaf connection may join them."""
+    server = server_of(broker)
+    if server.urls or server.routes or server.gateways or server.leaves:
+        return None
+    return Isolation("list the replicas under `cluster.routes`")

@@ -16,17 +16,14 @@ from momlint.readers.products.container_files import may_change_files
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.executable_launch import Program, options, report_environment, start
 from momlint.readers.products.nats import NATS
-from momlint.readers.products.nats.declared import WholeConfiguration
 from momlint.readers.products.nats.jetstream.hosting import hosting_of
-from momlint.readers.products.nats.prerequisites import state_prerequisites, variable_prerequisites
 from momlint.readers.products.nats.reader import read_server
 from momlint.readers.products.nats.request_logins import with_certificate_user
-from momlint.readers.products.nats.server import NatsLaunch, server_of
-from momlint.readers.products.nats.start_faults import command_faults
+from momlint.readers.products.nats.server import NatsLaunch, WholeConfiguration, server_of
+from momlint.readers.products.nats.starting import command_faults, state_prerequisites, variable_prerequisites
 from momlint.readers.products.nats.streams import read_streams
-from momlint.readers.products.nats.syntax import References, read_conf
+from momlint.readers.products.nats.syntax import References, block_of, read_conf
 from momlint.readers.products.nats.validation import validate
-from momlint.readers.products.nats.values import block_of
 from momlint.source.origin import Sourced
 
 #: The files that the two variants of the official image load by default.
