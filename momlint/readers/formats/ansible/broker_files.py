@@ -1,10 +1,9 @@
-"""Finds the config files with which systemd units and their overrides start a broker.
+"""Decides which files on an Ansible-managed host belong to a broker.
 
-Finds the broker files that a module may change in a way that momlint does not evaluate.
+A file belongs to a broker if its path or text identifies a product, or if another such file includes or names it. A
+systemd unit or its override may also start a broker with the file.
 
-Decides which files on an Ansible-managed host belong to a broker.
-
-A file belongs to a broker if its path or text identifies a product, or if another such file includes or names it.
+`apply_other_module` finds the broker files that a module may change in a way that momlint does not evaluate.
 """
 
 from __future__ import annotations

@@ -1,11 +1,10 @@
-"""Applies the Ansible modules that write files, such as ``template`` and ``copy``, to a simulated host.
+"""Applies the Ansible modules that write files, such as ``template``, ``copy`` and ``lineinfile``, to a simulated host.
 
 Only the files that may belong to a broker are rendered and kept. A task with a `doubt` may or may not run, because its
 condition depends on an unknown value. Such a task is reported if its change involves a broker link.
 
-Replaces, removes or inserts a line as Ansible's ``lineinfile`` does.
-
-A file is a list of pieces, each of which remembers the template that produced it. An edit keeps those locations.
+A file is a list of pieces, each of which remembers the template that produced it. An edit of a line keeps those
+locations.
 """
 
 from __future__ import annotations

@@ -1,13 +1,9 @@
 """Finds what a play, role or task can do without evaluating it, so that those without a broker can be skipped.
 
-The result is an `EntryOutline`, whose fields `momlint.readers.formats.ansible.outlines` describes. An outline
-overestimates. It ignores conditions and precedence, and takes every definition of a variable as possible. Each method
-that takes an `outline` adds the effects of one construct to it.
-
-Summarises what a play or task may do, without evaluating it.
-
-An *entry* is a play, role, block or task. Its *outline* lists its possible effects, such as the unrendered destinations
-of the files that it writes. `momlint.readers.formats.ansible.outlines` builds the outlines.
+An *entry* is a play, role, block or task. Its `EntryOutline` lists its possible effects, such as the unrendered
+destinations of the files that it writes. An outline overestimates. It ignores conditions and precedence, and takes
+every definition of a variable as possible. Each method of `EntryOutlines` that takes an `outline` adds the effects of
+one construct to it.
 
 `PossibleValues` decides whether such a destination may concern a broker. For ``dest: "{{ conf_dir }}/main.conf"``, it
 searches the literal text, then every definition of ``conf_dir``, then the variables that those use.
@@ -68,6 +64,71 @@ _NOWHERE = PackagingFile("", Text(""), "")
 _FRAGMENTS = re.compile(r"\.d(?:/|$)")
 
 Folders = tuple[str, ...]
+
+
+@dataclass(eq=False)
+class EntryOutline:
+    """The possible effects of one entry, without those of its `children`."""
+
+    #: Whether its own text concerns a broker.
+    has_broker: bool = False
+    #: Whether it may install the settings of a broker's client, and whether it may edit a file of settings.
+    has_client: bool = False
+    edits_settings: bool = False
+    #: Whether it includes tasks that only evaluation can find.
+    is_open: bool = False
+    #: Whether it may end a play or role, or show a role's variables to the play.
+    steers: bool = False
+    #: The unrendered destinations and contents that may create a broker's main config file.
+    creates: set[str] = field(default_factory=set)
+    #: The unrendered paths of all files that it may change.
+    writes: set[str] = field(default_factory=set)
+    #: The computed folders of files that are a broker's if the folder is one such as ``conf.d``.
+    folders: set[str] = field(default_factory=set)
+    #: The variables that it sets, with ``*`` for a computed part of a name, and the folders of its roles.
+    names: set[str] = field(default_factory=set)
+    roles: set[str] = field(default_factory=set)
+    #: The variables that hold the results of its tasks. They are unknown, whether a task is evaluated or not.
+    results: dict[str, EvaluatedValue] = field(default_factory=dict)
+    #: The tasks that add hosts to groups.
+    groups: list[TaskCall] = field(default_factory=list)
+    children: list[EntryOutline] = field(default_factory=list)
+    call: TaskCall | None = None
+    #: Whether its text has a command or a request that defines links.
+    has_links: bool = False
+    #: The commands that it writes to a systemd unit and that may start a broker.
+    starts: list[str] = field(default_factory=list)
+    is_play: bool = False
+    #: Whether it depends on the folders around its role.
+    searches: bool = False
+
+    @cached_property
+    def total(self) -> EntryOutline:
+        """Return the effects of the entry and of all that it includes."""
+        if not self.children:
+            return self
+        total, seen, pending = EntryOutline(), {self}, [self]
+        while pending:
+            part = pending.pop()
+            cached_total = part.__dict__.get("total")  # It already covers the children.
+            if not cached_total:
+                unseen = [child for child in part.children if child not in seen]
+                pending += unseen
+                seen.update(unseen)
+            part = cached_total or part
+            total.has_broker |= part.has_broker
+            total.has_client |= part.has_client
+            total.edits_settings |= part.edits_settings
+            total.is_open |= part.is_open
+            total.writes |= part.writes
+            total.steers |= part.steers
+            total.creates |= part.creates
+            total.roles |= part.roles
+            total.folders |= part.folders
+            total.names |= part.names
+            total.results |= part.results
+            total.groups += [call for call in part.groups if all(call is not other for other in total.groups)]
+        return total
 
 
 class PossibleValues:
@@ -590,71 +651,6 @@ def _replace_loop_variable(outline: EntryOutline, variable: str, items: Value) -
 
 def _first(arguments: Table, *names: str) -> Scalar | None:
     return next((value for name in names if isinstance(value := arguments.get(name), Scalar)), None)
-
-
-@dataclass(eq=False)
-class EntryOutline:
-    """The possible effects of one entry, without those of its `children`."""
-
-    #: Whether its own text concerns a broker.
-    has_broker: bool = False
-    #: Whether it may install the settings of a broker's client, and whether it may edit a file of settings.
-    has_client: bool = False
-    edits_settings: bool = False
-    #: Whether it includes tasks that only evaluation can find.
-    is_open: bool = False
-    #: Whether it may end a play or role, or show a role's variables to the play.
-    steers: bool = False
-    #: The unrendered destinations and contents that may create a broker's main config file.
-    creates: set[str] = field(default_factory=set)
-    #: The unrendered paths of all files that it may change.
-    writes: set[str] = field(default_factory=set)
-    #: The computed folders of files that are a broker's if the folder is one such as ``conf.d``.
-    folders: set[str] = field(default_factory=set)
-    #: The variables that it sets, with ``*`` for a computed part of a name, and the folders of its roles.
-    names: set[str] = field(default_factory=set)
-    roles: set[str] = field(default_factory=set)
-    #: The variables that hold the results of its tasks. They are unknown, whether a task is evaluated or not.
-    results: dict[str, EvaluatedValue] = field(default_factory=dict)
-    #: The tasks that add hosts to groups.
-    groups: list[TaskCall] = field(default_factory=list)
-    children: list[EntryOutline] = field(default_factory=list)
-    call: TaskCall | None = None
-    #: Whether its text has a command or a request that defines links.
-    has_links: bool = False
-    #: The commands that it writes to a systemd unit and that may start a broker.
-    starts: list[str] = field(default_factory=list)
-    is_play: bool = False
-    #: Whether it depends on the folders around its role.
-    searches: bool = False
-
-    @cached_property
-    def total(self) -> EntryOutline:
-        """Return the effects of the entry and of all that it includes."""
-        if not self.children:
-            return self
-        total, seen, pending = EntryOutline(), {self}, [self]
-        while pending:
-            part = pending.pop()
-            cached_total = part.__dict__.get("total")  # It already covers the children.
-            if not cached_total:
-                unseen = [child for child in part.children if child not in seen]
-                pending += unseen
-                seen.update(unseen)
-            part = cached_total or part
-            total.has_broker |= part.has_broker
-            total.has_client |= part.has_client
-            total.edits_settings |= part.edits_settings
-            total.is_open |= part.is_open
-            total.writes |= part.writes
-            total.steers |= part.steers
-            total.creates |= part.creates
-            total.roles |= part.roles
-            total.folders |= part.folders
-            total.names |= part.names
-            total.results |= part.results
-            total.groups += [call for call in part.groups if all(call is not other for other in total.groups)]
-        return total
 
 
 class _Parts(NamedTuple):

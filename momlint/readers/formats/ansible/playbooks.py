@@ -4,9 +4,8 @@ One run is a *pass*. It evaluates only the entries whose outline shows that they
 entries that it skips. `momlint.readers.formats.ansible.projects` repeats the pass with a larger `PassScope` until no
 skipped entry can matter. A *doubt* is the unknown value that decides whether a task runs.
 
-Checks the keywords of an entry against the allow-lists, and expands its loop.
-
-Loads the roles that plays and tasks name.
+`RoleLoader` loads the roles that plays and tasks name. The keywords of each entry are checked against the allow-lists,
+and `rounds_of` expands its loop.
 """
 
 from __future__ import annotations
@@ -82,18 +81,6 @@ class PassScope:
     is_everything: bool = False
     #: Whether it also renders the settings of clients.
     has_clients: bool = False
-
-
-@dataclass
-class _Progress:
-    """The course of one play on one host."""
-
-    #: Whether a task of a role has run, and whether the role is complete, by its identity.
-    started: dict[object, Outcome] = field(default_factory=dict)
-    completed: dict[object, Outcome] = field(default_factory=dict)
-    #: Whether `meta` has ended a role, or the play (None).
-    ended: dict[AnsibleRole | None, Outcome] = field(default_factory=dict)
-    visits: Counter[int] = field(default_factory=Counter)
 
 
 class PlaybookRun:
@@ -553,6 +540,18 @@ class PlaybookRun:
             if is_dynamic:
                 self._loader.publish_imports(self.repository.document(file), frame)
             self._tasks(self.repository.document(file), frame)
+
+
+@dataclass
+class _Progress:
+    """The course of one play on one host."""
+
+    #: Whether a task of a role has run, and whether the role is complete, by its identity.
+    started: dict[object, Outcome] = field(default_factory=dict)
+    completed: dict[object, Outcome] = field(default_factory=dict)
+    #: Whether `meta` has ended a role, or the play (None).
+    ended: dict[AnsibleRole | None, Outcome] = field(default_factory=dict)
+    visits: Counter[int] = field(default_factory=Counter)
 
 
 def keyword_gaps(entry: Table, section: str, keys: Sequence[str] | None = None) -> list[UnreadVariables]:

@@ -1,8 +1,7 @@
-"""Represents a use of an Ansible role, and orders the variables of roles as Ansible does.
+"""Represents a use of an Ansible role, and finds the task and variable files that a play, role or task names.
 
-A *layer* is one source of variables, and later layers win. A *public* role shows its variables to the whole play.
-
-Finds the task and variable files that a play or task names.
+Variables are ordered as Ansible orders them. A *layer* is one source of variables, and later layers win. A *public*
+role shows its variables to the whole play.
 """
 
 from __future__ import annotations

@@ -1,6 +1,7 @@
-"""Reads the module, arguments and loop of a task.
+"""Describes the tasks of a playbook, and the host that they change.
 
-The tasks of a playbook and their effects on a host.
+`call_of` reads the module and the arguments of a `Task`, and `loop_items` reads its loop. A `ManagedHost` collects the
+effects of the tasks.
 """
 
 from __future__ import annotations

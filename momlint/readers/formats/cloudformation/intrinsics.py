@@ -1,14 +1,11 @@
 """Evaluates CloudFormation's parameters, conditions and intrinsic functions.
 
-A value that is unknown before deployment becomes a placeholder, such as ``${Stage}``. A guard is the condition under
-which a resource or a value exists (see `momlint.readers.formats.conditions`). Throughout the module, `at` is the text in
-the template where a result or an error is located.
+A value that is unknown before deployment becomes a placeholder, such as ``${Stage}``. A *guard* is the condition under
+which a resource or a value exists (see `momlint.readers.formats.conditions`). `StackConditions` converts the conditions
+of a template to guards, so that unknown ones can be compared. `with_sam_sections` applies the parts of the SAM
+transform that lie outside the properties of a resource.
 
-Converts the conditions of a template to guards, so that unknown ones can be compared.
-
-A guard is the condition under which a resource or a value exists (see `momlint.readers.formats.conditions`).
-
-Applies the parts of the SAM transform that lie outside the properties of a resource.
+Throughout the module, `at` is the text in the template where a result or an error is located.
 """
 
 from __future__ import annotations
@@ -66,29 +63,11 @@ _SERVERLESS = "AWS::Serverless::"
 _ATTRIBUTES = ("Connectors", "IgnoreGlobals")
 
 
-def long_form(tag: Scalar, value: Value) -> Value:
-    """Convert a YAML tag such as ``!Sub`` to the mapping that it abbreviates."""
-    name = tag.value[1:]
-    return Table([(tag.with_value(name if name in ("Ref", "Condition") else f"Fn::{name}"), value)])
-
-
 class ParentStack(NamedTuple):
     """The `parent` of a nested stack, and the logical id of the resource that creates it there."""
 
     parent: TemplateStack
     name: str
-
-
-@dataclass
-class _Tree:
-    """What a stack shares with its nested stacks."""
-
-    exchange: ValueExchange = field(default_factory=ValueExchange)
-    depth: int = 0
-    #: What is known to hold for the value that is being evaluated, such as the condition of its resource.
-    given: Guard = True
-    #: The placeholders that refer to resources. Their values are never empty.
-    references: set[str] = field(default_factory=set)
 
 
 class TemplateStack:
@@ -439,6 +418,24 @@ class TemplateStack:
             if variable in self.variables:
                 return inserted(self.variables[variable], at)
         return placeholder(prefix + name, at)
+
+
+def long_form(tag: Scalar, value: Value) -> Value:
+    """Convert a YAML tag such as ``!Sub`` to the mapping that it abbreviates."""
+    name = tag.value[1:]
+    return Table([(tag.with_value(name if name in ("Ref", "Condition") else f"Fn::{name}"), value)])
+
+
+@dataclass
+class _Tree:
+    """What a stack shares with its nested stacks."""
+
+    exchange: ValueExchange = field(default_factory=ValueExchange)
+    depth: int = 0
+    #: What is known to hold for the value that is being evaluated, such as the condition of its resource.
+    given: Guard = True
+    #: The placeholders that refer to resources. Their values are never empty.
+    references: set[str] = field(default_factory=set)
 
 
 def _relocated(value: LocatedString, at: Scalar) -> LocatedString:

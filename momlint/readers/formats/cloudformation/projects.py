@@ -3,9 +3,8 @@
 An adapter converts the resources of one product to its configuration. A tree is a list of stacks: the outermost one
 first, and then its nested stacks. A piece is a `TemplateGroup`.
 
-Converts ``AWS::ECS::TaskDefinition`` and the resources around it for the ECS reader.
-
-Reports the parts of a template that can reach a broker and that no allow-list accepts.
+`add_ecs` converts ``AWS::ECS::TaskDefinition`` and the resources around it for the ECS reader. `unlisted_parts` reports
+the parts of a template that can reach a broker and that no allow-list accepts.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
-"""Instantiates a template with its nested stacks, and lists the generic resources of them all.
+"""Parses CloudFormation templates, and instantiates each with its nested stacks.
 
-Parses templates, and finds the templates of nested stacks.
-
-Finds the parameters whose default another file of the repository may override.
+`resources_for` lists the generic resources of all those stacks. `overridden` finds the parameters whose default another
+file of the repository may override.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
-"""Collects the image builds of a repository. Each folder is read once per run.
+"""Finds the image builds that a repository declares. Each folder is read once per run.
 
-Finds the image builds that one file declares: a script, Makefile, CI workflow, Compose file or Skaffold file.
-
-`NAME` and `KEYWORD` select the files that are worth reading.
+A build may be in a script, a Makefile, a CI workflow, a Compose file or a Skaffold file. `NAME` and `KEYWORD` select
+the files that are worth reading, and `builds_in` reads one of them.
 """
 
 from __future__ import annotations
@@ -42,9 +41,6 @@ class DeclaredBuild(NamedTuple):
     file: str
 
 
-_INDEXES: Parsed[dict[str, list[DeclaredBuild]]] = Parsed()
-
-
 def builds_below(folder: str, access: Access, products: Products) -> dict[str, list[DeclaredBuild]]:
     """Return the builds below a folder by `short_name`. The result is empty if no Dockerfile mentions a broker."""
     index = _INDEXES.get(folder, access.most)
@@ -57,6 +53,9 @@ def builds_below(folder: str, access: Access, products: Products) -> dict[str, l
                     index[short_name(build.image)].append(DeclaredBuild(build, file))
         _INDEXES.put(folder, access.most, index)
     return index
+
+
+_INDEXES: Parsed[dict[str, list[DeclaredBuild]]] = Parsed()
 
 
 def short_name(image: str) -> str:

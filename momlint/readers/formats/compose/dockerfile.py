@@ -1,12 +1,10 @@
-"""Selects the ``RUN`` instructions of a Dockerfile that may change a configuration file.
+"""Splits a Dockerfile into instructions, and selects the ``RUN`` instructions that may change a configuration file.
 
 The shell evaluator runs only these. `copies` are the files that the image has so far. A *generator* is a command that
 creates a broker's config, such as ``artemis create``.
 
 A ``RUN`` instruction that writes config files is evaluated, unless it uses ``ln``, ``find``, ``xargs``, ``--mount`` or
 a management API. An ActiveMQ base image is assumed to set variables such as ``ACTIVEMQ_HOME``.
-
-Splits a Dockerfile into instructions.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
-"""Adds an image that the repository builds to a container that Kubernetes or ``docker run`` starts.
+"""Works out the base image, files, environment and command of a local build, without running anything.
 
-Works out the base image, files, environment and command of a local build, without running anything.
-
-Finds the Dockerfile of an image that the repository builds outside the service that runs it.
+A Compose service may build its own image. The repository may also build an image outside the service that runs it, and
+`known_build` then finds its Dockerfile. `add_image` adds such an image to a container that Kubernetes or ``docker run``
+starts.
 """
 
 from __future__ import annotations
@@ -56,40 +56,6 @@ _VENDORS = r"(?:.*/)?(?:library|apache|bitnami(?:legacy)?|%s)"
 _UNKNOWN = re.compile(r"\$\{\w*\}")
 
 
-def add_image(
-    project: Project, service: Service, files: ContainerFiles, name: Scalar, products: Products
-) -> ContainerFiles:
-    """Put the image `name` below a service's `files`, command and environment. Return the service's new files."""
-    sources = Sources(files.access, products)
-    image = named_image(name, sources)
-    if image == BuiltImage(name.value):
-        return files
-    project.texts.update(sources.texts)
-    return add_built_image(project, service, files, image)
-
-
-def add_built_image(project: Project, service: Service, files: ContainerFiles, image: BuiltImage) -> ContainerFiles:
-    """Like `add_image`, for an image whose Dockerfile has been read."""
-    container = service.container
-    project.origins.update((copy.name, embedded(copy.name, copy.content)[1]) for copy in image.copies if copy.content)
-    folder = image.working_dir if files.working_dir == "/" else files.working_dir
-    service.files = files = ContainerFiles([*files.mounts, *reversed(image.copies)], folder, files.access)
-    service.problems += image.problems
-    service.build, service.built_from = image.steps, image.context
-    service.container = container._replace(
-        image=image.base,
-        is_built=True,
-        is_build_plain=image.is_plain,
-        working_dir=container.working_dir or image.working_dir.rstrip("/"),
-        entrypoint=container.entrypoint or [word.sourced() for word in image.entrypoint],
-        command=container.command or [word.sourced() for word in image.command if not container.entrypoint],
-        environment={**{key: value.sourced() for key, value in image.environment.items()}, **container.environment},
-        paths=ContainerPaths(files, service.problems),
-        opaque=[*container.opaque, *files.opaque(image.copies)],
-    )
-    return files
-
-
 @dataclass(slots=True)
 class BuiltImage:
     """An image or a build stage. `copies` are in the order of the Dockerfile."""
@@ -130,6 +96,40 @@ def named_image(name: Scalar, sources: Sources, children: tuple[str, ...] = ()) 
     """Return the image with this name. `children` are the Dockerfiles that extend it."""
     build = known_build(name, sources)
     return _built(build, name, sources, {}, children) if build else BuiltImage(name.value)
+
+
+def add_image(
+    project: Project, service: Service, files: ContainerFiles, name: Scalar, products: Products
+) -> ContainerFiles:
+    """Put the image `name` below a service's `files`, command and environment. Return the service's new files."""
+    sources = Sources(files.access, products)
+    image = named_image(name, sources)
+    if image == BuiltImage(name.value):
+        return files
+    project.texts.update(sources.texts)
+    return add_built_image(project, service, files, image)
+
+
+def add_built_image(project: Project, service: Service, files: ContainerFiles, image: BuiltImage) -> ContainerFiles:
+    """Like `add_image`, for an image whose Dockerfile has been read."""
+    container = service.container
+    project.origins.update((copy.name, embedded(copy.name, copy.content)[1]) for copy in image.copies if copy.content)
+    folder = image.working_dir if files.working_dir == "/" else files.working_dir
+    service.files = files = ContainerFiles([*files.mounts, *reversed(image.copies)], folder, files.access)
+    service.problems += image.problems
+    service.build, service.built_from = image.steps, image.context
+    service.container = container._replace(
+        image=image.base,
+        is_built=True,
+        is_build_plain=image.is_plain,
+        working_dir=container.working_dir or image.working_dir.rstrip("/"),
+        entrypoint=container.entrypoint or [word.sourced() for word in image.entrypoint],
+        command=container.command or [word.sourced() for word in image.command if not container.entrypoint],
+        environment={**{key: value.sourced() for key, value in image.environment.items()}, **container.environment},
+        paths=ContainerPaths(files, service.problems),
+        opaque=[*container.opaque, *files.opaque(image.copies)],
+    )
+    return files
 
 
 def _built(

@@ -1,8 +1,7 @@
-"""Works out the names, networks and ports through which services reach each other.
+"""Works out the names, networks and ports through which Compose services are reached.
 
-Finds the addresses outside a Compose project's networks that lead to its services.
-
-These are its published ports, and the host names that it registers with a reverse proxy such as Traefik.
+`connect` covers the project's own networks. `claims_of` finds the addresses outside them: the published ports, and the
+host names that the project registers with a reverse proxy such as Traefik.
 """
 
 from __future__ import annotations

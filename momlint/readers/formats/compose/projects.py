@@ -1,14 +1,10 @@
 """Reads the Docker Compose projects of a repository.
 
-Decides which Compose profiles run together.
+A *selection* is one combination of Compose files. A *start* is one command or env file that runs a selection. A project
+is loaded again for each start that may give it other values.
 
-Expands a service with several replicas to one service for each container.
-
-Finds the dependencies on undefined services, for which Compose refuses the whole project.
-
-Loads a project again for each start command or env file that may give it other values.
-
-A *selection* is one combination of Compose files. A *start* is one command or env file that runs a selection.
+`select_profiles` decides which profiles run together, and `expand_replicas` creates one service for each container.
+Compose refuses the whole project if a service depends on an undefined one, which `undefined_dependencies` reports.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
 """Converts the service definitions of a loaded Compose model to `Service` records.
 
-Collects the volumes, configs and secrets of a service.
-
-Works out what a Compose service keeps when its container is recreated.
+`mounts_of` collects the volumes, configs and secrets of a service. `volumes_of` works out what the service keeps when
+its container is recreated.
 """
 
 from __future__ import annotations

@@ -1,6 +1,7 @@
 """Opens the packaging files of one project and records their texts.
 
-Recognises absolute host paths that lead into the author's checkout, such as ``/srv/app/broker/broker.conf``.
+An absolute host path, such as ``/srv/app/broker/broker.conf``, may lead into the author's checkout. `in_checkout`
+recognises that.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
-"""Reads ``.env`` files and the files under ``env_file``.
+"""Reads the variables of ``.env`` files and of the files under ``env_file``, and substitutes them as Compose does.
 
-Substitutes variables as Compose does, except that a variable without a value remains as ``${NAME}``.
-
-Reads a sample such as ``.env.example`` in place of an absent file of variables. That is a guess.
+Unlike in Compose, a variable without a value remains as ``${NAME}``. If a file of variables is absent, momlint reads a
+sample such as ``.env.example`` in its place. That is a guess.
 """
 
 from __future__ import annotations

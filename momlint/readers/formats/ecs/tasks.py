@@ -1,10 +1,7 @@
 """Adds the containers of ECS tasks to a project.
 
-Converts one container definition to a service.
-
-Finds the names that Cloud Map, Service Connect, load balancers and Route 53 give to an ECS service.
-
-Works out what a container keeps when its ECS task is replaced.
+Each container definition becomes a service. It gets the names that Cloud Map, Service Connect, load balancers and Route
+53 give to its ECS service. `with_storage` works out what it keeps when its task is replaced.
 """
 
 from __future__ import annotations
@@ -47,22 +44,6 @@ _UNKNOWN_DOMAIN = "${domain}"
 _LASTING: Final = frozenset(("efsvolumeconfiguration", "fsxwindowsfileservervolumeconfiguration"))
 
 
-class HostName(NamedTuple):
-    """A name, which may have placeholders. If it has a `port`, it forwards that to the container port `target`."""
-
-    name: str
-    port: int | None = None
-    target: int | None = None
-
-
-class _Workload(NamedTuple):
-    """A task definition and the ECS service that runs it. A definition without a service is its own `owner`."""
-
-    task: AwsResource
-    owner: AwsResource
-    names: Sequence[HostName]
-
-
 def add_tasks(project: Project, declared: Iterable[AwsResource], access: Access, products: Products) -> bool:
     """Add all containers, and return whether one configures a broker that can have links. May raise `Invalid`.
 
@@ -82,6 +63,22 @@ def add_tasks(project: Project, declared: Iterable[AwsResource], access: Access,
     else:
         project.problems += (with_effect(problem, Effect.CLIENTS) for problem in reader.problems)
     return reader.can_link
+
+
+class HostName(NamedTuple):
+    """A name, which may have placeholders. If it has a `port`, it forwards that to the container port `target`."""
+
+    name: str
+    port: int | None = None
+    target: int | None = None
+
+
+class _Workload(NamedTuple):
+    """A task definition and the ECS service that runs it. A definition without a service is its own `owner`."""
+
+    task: AwsResource
+    owner: AwsResource
+    names: Sequence[HostName]
 
 
 def is_evaluated(task: AwsResource) -> bool:

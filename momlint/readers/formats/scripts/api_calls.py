@@ -1,11 +1,10 @@
 """Turns the recorded calls of a script into set-ups, one for each broker.
 
+`translate_http` translates the calls of ``curl`` and ``wget`` to the management APIs of the products. `History` looks
+up the effects of the calls that precede a call, and examines each of them once.
+
 A call's guards are the undecidable conditions around it. An *unlikely* call lies on a path that the script normally
 does not take, such as an error handler.
-
-Translates ``curl`` and ``wget`` calls to the management APIs of the products.
-
-Looks up the effects of the calls that precede a call in a script. Each call is examined once.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Finds the brokers that a script starts on the user's machine, directly or with ``docker run``.
 
-Works out what a container of ``docker run`` keeps when it is recreated.
+`volumes_of` works out what such a container keeps when it is recreated.
 """
 
 from __future__ import annotations

@@ -1,14 +1,11 @@
 """Reads stand-alone shell scripts. Each script that no other script runs is one project.
 
 The project holds the brokers that the script launches, and its set-ups. A script that defines no links may still
-describe stores, such as queues or streams. A Makefile or CI job that starts the script with other values adds a
-variant.
+describe stores, such as queues or streams. A Makefile, CI job, playbook or distant script that starts it with other
+values adds a variant.
 
-Reads a script as the start command of the broker's image that a Dockerfile beside or above it builds.
-
-Nothing in the repository starts such a container, so its environment is unknown.
-
-Finds the values with which Makefiles, CI jobs, playbooks and distant scripts start a script.
+A script may also be the start command of a broker's image, which a Dockerfile beside or above it builds. Nothing in the
+repository starts such a container, so its environment is unknown. `image_project` reads that case.
 """
 
 from __future__ import annotations

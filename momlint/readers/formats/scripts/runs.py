@@ -1,9 +1,7 @@
-"""Evaluates one command line, and records the files that it depends on.
+"""Evaluates one command line, and records the files that it reads and writes.
 
-Adds the files that a script wrote to the files of a service.
-
-The written files become mounts above the service's own, so the product's reader sees the script's result. In `written`,
-None stands for a removed file.
+`overlay` turns the written files into mounts above the service's own, so the product's reader sees the script's result.
+In `written`, None stands for a removed file.
 """
 
 from __future__ import annotations
@@ -46,16 +44,6 @@ class ScriptRun(NamedTuple):
     problem: Problem | None = None
 
 
-def repository_disk(at: Scalar, access: Access, products: Products) -> tuple[Disk, str]:
-    """Return the repository's files, and the path of the script that `at` is in. The disk starts in its folder."""
-    file = at.source.file
-    relative = os.path.relpath(file, access.root_for(file)).replace(os.sep, "/")
-    root = join(folder_of(file), "../" * relative.count("/"))
-    path = container_path(ROOT, relative)
-    folders = [str(folder) for folder in PurePosixPath(path).parents][:-1]
-    return Disk(ContainerFiles([Mount(ROOT, at, root)], folders[0], access), products, folders), path
-
-
 def run_command(
     words: Sequence[Str],
     state: ShellState,
@@ -76,6 +64,16 @@ def run_command(
         help_ = "correct the script, or check the configuration that it produces instead"
         problem = replace(error.problem, message=phrase("script-not-evaluated", why=error), help=help_)
         return ScriptRun(shell, state, len(words), None, problem)
+
+
+def repository_disk(at: Scalar, access: Access, products: Products) -> tuple[Disk, str]:
+    """Return the repository's files, and the path of the script that `at` is in. The disk starts in its folder."""
+    file = at.source.file
+    relative = os.path.relpath(file, access.root_for(file)).replace(os.sep, "/")
+    root = join(folder_of(file), "../" * relative.count("/"))
+    path = container_path(ROOT, relative)
+    folders = [str(folder) for folder in PurePosixPath(path).parents][:-1]
+    return Disk(ContainerFiles([Mount(ROOT, at, root)], folders[0], access), products, folders), path
 
 
 def unfinished(run: ScriptRun) -> Iterator[Problem]:

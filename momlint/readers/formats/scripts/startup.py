@@ -3,11 +3,9 @@
 The files that these steps write become the service's files, and their API calls become the project's set-ups.
 `momlint.readers.formats.scripts.containers` calls this module.
 
-Tracks what the init containers of one service leave in its volumes, and what momlint cannot see of that.
-
-Reduces the calls of a container's start script to the command that starts its broker.
-
-The product's reader then sees a plain command such as ``mosquitto -c FILE``. The other calls become its `steps`.
+`SharedVolumes` tracks what the init containers leave in the service's volumes, and what momlint cannot see of that.
+`reduce_command` reduces a start script to the command that starts its broker. The product's reader then sees a plain
+command such as ``mosquitto -c FILE``. The other calls become its `steps`.
 """
 
 from __future__ import annotations

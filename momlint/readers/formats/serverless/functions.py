@@ -1,6 +1,7 @@
-"""Generates the resources and permissions of a function's events, with the framework's logical ids.
+"""Generates the resources of a service's functions, with the framework's logical ids.
 
-Generates the resources of a service's functions: the functions themselves, their roles, aliases and destinations.
+These are the functions themselves, and their roles, aliases and destinations. `FunctionEvents` generates the resources
+and permissions of a function's events.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Builds the CloudFormation template that the framework generates for a service.
 
-Reports the parts of a service that may add links or grants and that have no reader.
+`Gaps` reports the parts of the service that may add links or grants and that have no reader.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Finds the broker configurations that resources render, and groups them by the machine that receives them.
 
-Works out what a broker keeps when Terraform's Docker container, pod or machine is restarted.
+`with_storage` works out what such a broker keeps when its Docker container, pod or machine is restarted.
 """
 
 from __future__ import annotations
@@ -26,13 +26,6 @@ from momlint.readers.formats.terraform.resources import MACHINES, ResourceInstan
 _DESTINATIONS = ("destination", "filename", "file", "path", "key")
 _TEMPLATE_SUFFIX = re.compile(r"\.(?:tftpl|tpl|tmpl|template)(?=\.|$)")
 _WRAPPER = re.compile(r"\s*#(?:!|cloud-config)")
-
-
-class _File(NamedTuple):
-    path: str
-    content: LocatedString
-    kind: str | None
-    resource: ResourceInstance
 
 
 def add_rendered(
@@ -63,6 +56,13 @@ def add_rendered(
         for file in files:
             if file.kind or any(_includes(other, file) for other in files):
                 run.consumed.update(file.content.pieces)
+
+
+class _File(NamedTuple):
+    path: str
+    content: LocatedString
+    kind: str | None
+    resource: ResourceInstance
 
 
 def _name(file: _File, host: str) -> str:

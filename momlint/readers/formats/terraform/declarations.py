@@ -1,7 +1,4 @@
-"""Collects the declarations in the files of one module.
-
-Opens and parses the files that Terraform modules use.
-"""
+"""Opens and parses the files of a Terraform module, and collects their declarations."""
 
 from __future__ import annotations
 

@@ -1,29 +1,20 @@
 """Evaluates Terraform expressions. An operation on an unknown value gives an unknown value.
 
 `ExpressionScope.evaluate` calls the method that is named after the expression's kind, such as ``_conditional``.
+`evaluate_loop` evaluates ``for`` expressions. `follow_traversal` evaluates attributes, indices and splats, as in
+``aws_instance.broker[*].private_ip``.
 
-A *choice* is a value with one alternative for each guard (see `momlint.readers.formats.terraform.choices`). If an
-operand is a choice, the evaluator tries each *case*: it evaluates the expression again under the guard of each
-alternative. A scope's *premise* is the guard that it assumes.
+A value may be partly known (see `momlint.readers.formats.terraform.choices`):
 
-Evaluates ``for`` expressions, also over collections that are only partly known.
+- A *choice* is a value with one alternative for each guard. If an operand is a choice, the evaluator tries each *case*:
+  it evaluates the expression again under the guard of each alternative.
+- A scope's *premise* is the guard that it assumes. For example, the arguments of a resource with ``count = var.on ? 1 :
+  0`` are evaluated under the premise that ``var.on`` is true.
+- An unknown collection may have *entries*, each of which exists under a guard. A *sample* is an entry that stands for
+  an unknown number of elements.
 
-Such a collection has *entries*, each of which exists under a guard. A *sample* is an entry that stands
-for an unknown number of elements. See `momlint.readers.formats.terraform.choices`.
-
-Evaluates attributes, indices and splats, as in ``aws_instance.broker[*].private_ip``.
-
-An unknown collection may still have *entries*, each of which exists under a condition. See
-`momlint.readers.formats.terraform.choices`.
-
-The assumptions under which a Terraform expression is evaluated, and the evaluator's interface.
-
-Inside ``count = var.on ? 1 : 0``, for example, a resource's arguments are evaluated under the premise that ``var.on``
-is true. Loops and traversals use `ExpressionEvaluator`, so that they need not import the evaluator.
-
-Marks the string literals of a Terraform module that end up in a credential, so that reports mask them.
-
-A password may be computed from several strings. The literals of each such part are marked too.
+`EvaluatedStrings` marks the string literals that end up in a credential, so that reports mask them. If a password is
+computed from several strings, the literals of each part are marked too.
 """
 
 from __future__ import annotations
@@ -159,11 +150,6 @@ class RootEvaluation:
         return self.overrides.get(name, Unknown(name, is_reference=True))
 
 
-def reference_name(address: str) -> str:
-    """Return the name under which a reference appears in placeholders and in ``--var``."""
-    return re.sub(r"[^\w.-]+", "_", address)[:150]
-
-
 class Premise(NamedTuple):
     """What a scope assumes. `name` is the unknown value that decides whether its instance exists, or is empty."""
 
@@ -177,14 +163,6 @@ class Premise(NamedTuple):
 
 
 _NO_PREMISE = Premise()
-
-
-class _Varies(Exception):
-    """Stops an operation whose result is the `summary` of several strings, one for each of the `cases`."""
-
-    def __init__(self, summary: LocatedString, cases: list[Guard]) -> None:
-        super().__init__()
-        self.summary, self.cases = summary, cases
 
 
 class ExpressionScope:
@@ -471,6 +449,19 @@ class ExpressionScope:
         if only_test:
             return False
         raise EvaluationFailure(phrase("try-fails"))
+
+
+def reference_name(address: str) -> str:
+    """Return the name under which a reference appears in placeholders and in ``--var``."""
+    return re.sub(r"[^\w.-]+", "_", address)[:150]
+
+
+class _Varies(Exception):
+    """Stops an operation whose result is the `summary` of several strings, one for each of the `cases`."""
+
+    def __init__(self, summary: LocatedString, cases: list[Guard]) -> None:
+        super().__init__()
+        self.summary, self.cases = summary, cases
 
 
 def constant_scope(run: RootEvaluation) -> ExpressionScope:

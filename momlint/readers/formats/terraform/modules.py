@@ -1,11 +1,9 @@
-"""Instantiates modules and resolves the references in them.
+"""Instantiates Terraform modules and resolves the references in them.
 
-Converts the value of an input variable to its declared type.
+`conform` converts the value of an input variable to its declared type. A `RemoteModule` stands for a module that is not
+in the repository.
 
-Instances of the modules that are not in the repository.
-
-Applies `count`, `for_each` and `enabled`, whose values may be unknown.
-
+`expand_instances` applies ``count``, ``for_each`` and ``enabled``, whose values may be unknown.
 `momlint.readers.formats.terraform.choices` defines the entries and samples that then stand for the instances.
 """
 

@@ -1,12 +1,8 @@
-"""Parses the blocks and arguments of an HCL file.
+"""Parses an HCL file into blocks, arguments and expressions.
 
-Converts the expression nodes of the HCL syntax tree.
-
-Converts quoted strings, heredocs and template files to expressions.
-
-The grammar drops white space, so literal text is taken from the gaps between the tags.
-
-Runs the HCL parser and converts its byte offsets to source locations.
+`HclTree` runs the parser, and converts its byte offsets to source locations. `convert_expression` converts the nodes of
+an expression. `TemplateConverter` does that for quoted strings, heredocs and template files. The grammar drops white
+space, so it takes their literal text from the gaps between the tags.
 """
 
 from __future__ import annotations

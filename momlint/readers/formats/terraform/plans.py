@@ -1,14 +1,12 @@
-"""Builds the project for a plan, and finds the root module that the plan comes from.
+"""Reads a Terraform plan, which is the output of ``terraform show -json``, and builds its project.
 
-Presents a plan as modules and instances, so that every reader of HCL resources can read it.
+`TerraformPlan` parses the plan and removes its secrets. A plan describes sensitive and unknown values with *marks*: a
+structure of the same shape as the value, with ``true`` at each affected position.
 
-The plan decides which instances exist, and gives their values. The source, if it is available, locates each value and
-supplies those that are known only after the apply. Without it, the plan's references stand for such a value.
-
-Parses the output of ``terraform show -json`` for a plan, and removes its secrets.
-
-A plan describes sensitive and unknown values with *marks*: a structure of the same shape as the value, with ``true`` at
-each affected position.
+`PlannedModule` and `PlannedInstance` present the plan as modules and instances, so that every reader of HCL resources
+can read it. The plan decides which instances exist, and gives their values. If the repository has the root module that
+the plan comes from, that source locates each value. It also supplies those that are known only after the apply. Without
+it, the plan's references stand for such a value.
 """
 
 from __future__ import annotations
@@ -59,6 +57,10 @@ _ADDRESS = re.compile(rf'"address"\s*:\s*({_STRING})(?=,\s*"(?:mode|module_addre
 _STEP = re.compile(rf"([\w-]+)|\[({_STRING}|[0-9]{{1,9}})\]")
 #: A broker's configuration, or the JSON of a task or policy. It is sensitive as a whole if one password in it is.
 _DOCUMENT = re.compile(r"\s*[<{\[]|.*\n.")
+
+
+#: A URL, a region or a role. An argument that refers to nothing else is taken to be this value.
+_WHOLE = re.compile(rf"(?=.*(?:\.|:\d)){URL.pattern}|[a-z]{{2}}(?:-[a-z]+)+-\d|arn:[\w-]+:iam::\d{{12}}:role/\S+")
 
 
 def read_plans(
@@ -157,10 +159,6 @@ def _lines(value: Any, name: str) -> Iterator[str]:
     elif isinstance(value, list):
         for item in value:
             yield from _lines(item, name)
-
-
-#: A URL, a region or a role. An argument that refers to nothing else is taken to be this value.
-_WHOLE = re.compile(rf"(?=.*(?:\.|:\d)){URL.pattern}|[a-z]{{2}}(?:-[a-z]+)+-\d|arn:[\w-]+:iam::\d{{12}}:role/\S+")
 
 
 def declares(configuration: Any, module: Declarations) -> bool:

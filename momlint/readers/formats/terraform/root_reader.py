@@ -4,7 +4,7 @@ Brokers come from four kinds of resources: those of a broker's own Terraform *pr
 *adapter* converts (such as cloud queues), ECS tasks, and resources that render a config file. The text that these
 account for is *consumed*. Any other text that looks like a broker link is reported.
 
-Reads the provider blocks that a Terragrunt unit writes into its module with ``generate``.
+The providers include those that a Terragrunt unit writes into the module with ``generate``.
 """
 
 from __future__ import annotations

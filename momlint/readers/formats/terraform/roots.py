@@ -1,6 +1,6 @@
-"""Finds the modules whose values may change with some files, without parsing any module.
+"""Finds the root modules that may configure brokers, without parsing the others.
 
-Finds the root modules that may configure brokers, without parsing the others.
+`ModuleGraph` finds the modules whose values may change with some files. It parses no module either.
 """
 
 from __future__ import annotations
@@ -31,6 +31,51 @@ _READS_FILE = re.compile(
 _KEYWORDS = ("mq", "templatefile", "template_file", "aws_ecs_task")
 #: The source of a local module outside a line comment, such as ``source = "../broker"``. Group 1 is the path.
 _LOCAL_SOURCE = re.compile(rb'(?m)^[^#/\n]{0,200}?\bsource[ \t]*=[ \t]*"(\.\.?(?:/[^"\n\0]*)?)"')
+
+
+class Root(NamedTuple):
+    """A module, and the variable files outside any module that are nearest to it."""
+
+    folder: str
+    #: The module's own files among the inputs, with the main file first.
+    files: tuple[str, ...]
+    variable_files: list[str]
+    #: Whether another module calls it.
+    is_called: bool = False
+
+
+def find_roots(files: Sequence[str], access: Access, products: Products) -> Iterator[Root]:
+    """Yield the relevant modules among the folders of `files`."""
+    if all(file.endswith(VARIABLE_SUFFIXES) for file in files):
+        # A variable file that is named on its own stands for the module next to it.
+        files = [
+            name for folder in sorted({*map(folder_of, files)}) for name in access.find(f"{glob.escape(folder)}/*.tf")
+        ]
+    calls: dict[str, set[str]] = defaultdict(set)
+    files_by_folder: dict[str, list[str]] = defaultdict(list)
+    relevant: set[str] = set()
+    keywords = keywords_of(products)
+    for file in files:
+        if not file.endswith(VARIABLE_SUFFIXES):
+            folder, data = join("", folder_of(file)), access.read(file)
+            files_by_folder[folder].append(file)
+            if b"\0" in data:
+                data = decode(data)[0].text.encode()
+            calls[folder].update(local_calls(folder, data))
+            is_shared = (adapter.is_shared(data) for adapter in products.terraform.adapters)
+            if any(word in data for word in keywords) or any(is_shared):
+                relevant.add(folder)
+    reached = {folder: {*reachable([folder], lambda caller: calls.get(caller, ()))} for folder in calls}
+    # A module that calls itself has no root, so it counts as one.
+    called = {callee for folder, below in reached.items() for callee in below if folder not in reached.get(callee, ())}
+    modules = {
+        folder: Root(folder, _main_first(files_by_folder[folder]), [], is_called=folder in called) for folder in calls
+    }
+    roots = [module for module in modules.values() if not module.is_called]
+    assign_variable_files([file for file in files if join("", folder_of(file)) not in calls], roots)
+    for folder, below in reached.items():
+        if any(module in relevant or module not in calls for module in below):
+            yield modules[folder]
 
 
 class ModuleGraph:
@@ -100,51 +145,6 @@ class ModuleGraph:
 
 def _folder(file: str) -> str:
     return join("", folder_of(file))
-
-
-class Root(NamedTuple):
-    """A module, and the variable files outside any module that are nearest to it."""
-
-    folder: str
-    #: The module's own files among the inputs, with the main file first.
-    files: tuple[str, ...]
-    variable_files: list[str]
-    #: Whether another module calls it.
-    is_called: bool = False
-
-
-def find_roots(files: Sequence[str], access: Access, products: Products) -> Iterator[Root]:
-    """Yield the relevant modules among the folders of `files`."""
-    if all(file.endswith(VARIABLE_SUFFIXES) for file in files):
-        # A variable file that is named on its own stands for the module next to it.
-        files = [
-            name for folder in sorted({*map(folder_of, files)}) for name in access.find(f"{glob.escape(folder)}/*.tf")
-        ]
-    calls: dict[str, set[str]] = defaultdict(set)
-    files_by_folder: dict[str, list[str]] = defaultdict(list)
-    relevant: set[str] = set()
-    keywords = keywords_of(products)
-    for file in files:
-        if not file.endswith(VARIABLE_SUFFIXES):
-            folder, data = join("", folder_of(file)), access.read(file)
-            files_by_folder[folder].append(file)
-            if b"\0" in data:
-                data = decode(data)[0].text.encode()
-            calls[folder].update(local_calls(folder, data))
-            is_shared = (adapter.is_shared(data) for adapter in products.terraform.adapters)
-            if any(word in data for word in keywords) or any(is_shared):
-                relevant.add(folder)
-    reached = {folder: {*reachable([folder], lambda caller: calls.get(caller, ()))} for folder in calls}
-    # A module that calls itself has no root, so it counts as one.
-    called = {callee for folder, below in reached.items() for callee in below if folder not in reached.get(callee, ())}
-    modules = {
-        folder: Root(folder, _main_first(files_by_folder[folder]), [], is_called=folder in called) for folder in calls
-    }
-    roots = [module for module in modules.values() if not module.is_called]
-    assign_variable_files([file for file in files if join("", folder_of(file)) not in calls], roots)
-    for folder, below in reached.items():
-        if any(module in relevant or module not in calls for module in below):
-            yield modules[folder]
 
 
 def local_calls(folder: str, data: bytes) -> list[str]:

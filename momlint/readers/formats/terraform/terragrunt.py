@@ -1,6 +1,6 @@
 """Finds the Terragrunt units that deploy a module, and evaluates their inputs.
 
-Evaluates a Terragrunt unit and the files that it includes. A function that needs the environment is unknown.
+`TerragruntFile` evaluates a unit and the files that it includes. A function that needs the environment is unknown.
 """
 
 from __future__ import annotations
@@ -43,6 +43,13 @@ class TerragruntUnit(NamedTuple):
     sources: tuple[str, ...]
 
 
+def units_of(module: Declarations, run: RootEvaluation) -> Iterator[TerragruntUnit]:
+    """Yield the units whose source is `module`."""
+    access = run.files.access
+    for unit in _deploying_units(root_of(module.files[0], access), access, module.folder):
+        yield _evaluate(unit, module, run)
+
+
 class _Index(NamedTuple):
     """A repository's ``.hcl`` files, indexed by the module that their ``source`` names."""
 
@@ -63,13 +70,6 @@ class _UnitTexts(NamedTuple):
     text: str
     #: The texts of the files that it may include, by file.
     includable: Mapping[str, str]
-
-
-def units_of(module: Declarations, run: RootEvaluation) -> Iterator[TerragruntUnit]:
-    """Yield the units whose source is `module`."""
-    access = run.files.access
-    for unit in _deploying_units(root_of(module.files[0], access), access, module.folder):
-        yield _evaluate(unit, module, run)
 
 
 @CachedSearch

@@ -1,14 +1,13 @@
-"""Converts values to a common type, as Terraform does for a collection's elements and a condition's results.
-
-For example, ``tolist([1, "a"])`` gives ``["1", "a"]``. momlint does not track types. Where the result depends on one, a
-number or boolean becomes `Untyped`. In this module, `typed` values show their type, while `hidden` values are null or
-unknown and may have any type.
-
-Terraform's values: None, booleans, numbers, strings, lists, dictionaries and the classes below.
+"""Terraform's values: None, booleans, numbers, strings, lists, dictionaries and the classes below.
 
 `Unknown` stands for a value that the repository does not determine. The conversion functions, such as `string` and
 `number`, raise `NotKnown` for it, and `EvaluationFailure` for a value of the wrong type. A `Guard` is a condition on
 unknown values.
+
+`unified` converts values to a common type, as Terraform does for a collection's elements and a condition's results. For
+example, ``tolist([1, "a"])`` gives ``["1", "a"]``. momlint does not track types. Where the result depends on one, a
+number or boolean becomes `Untyped`. During that conversion, `typed` values show their type, while `hidden` values are
+null or unknown and may have any type.
 """
 
 from __future__ import annotations

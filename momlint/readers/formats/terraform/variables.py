@@ -1,6 +1,7 @@
-"""Reads the values of a root module's variables.
+"""Finds and reads the values of a root module's variables.
 
-Finds the variable files and values that scripts, CI jobs and other tools pass to a root module.
+`invocations` finds the variable files and values that scripts, CI jobs and other tools pass to the module.
+`read_values` reads them.
 """
 
 from __future__ import annotations

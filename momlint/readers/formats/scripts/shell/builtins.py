@@ -1,10 +1,7 @@
-"""The commands that change the state of the shell or its files, such as ``set``, ``cd`` and ``cp``.
+"""Evaluates the commands that test or change the state of the shell and its files, and those that print.
 
-`BUILTINS` maps each name to a function that takes the expanded arguments and returns the command's status.
-
-Decides the conditions of ``test``, ``[`` and ``[[``.
-
-Evaluates ``echo`` and ``printf``.
+Examples are ``set``, ``cd``, ``cp``, ``test``, ``[[``, ``echo`` and ``printf``. `BUILTINS` maps each name to a function
+that takes the expanded arguments and returns the command's status.
 """
 
 from __future__ import annotations

@@ -1,15 +1,12 @@
-"""Evaluates loops. A loop that waits or retries is assumed to succeed.
+"""Evaluates ``if``, ``case``, ``&&``, ``||`` and loops.
 
-Each kind of loop has a generator that prepares the next pass, and yields whether that pass certainly happens.
+If a condition is undecidable, `fork` evaluates every branch, and `merge_states` combines the resulting states. Each
+branch runs under a guard, which marks its calls as conditional. A guard is *settled* if the script can only succeed
+through that branch. A *jump* is an ``exit``, ``return``, ``break`` or ``continue``. If only some branches jump, the
+jump stays *pending* until `scope` reaches its target.
 
-Evaluates ``if``, ``case``, ``&&`` and ``||``.
-
-If a condition is undecidable, `fork` evaluates every branch and merges the resulting states. Each branch runs under a
-guard, which marks its calls as conditional. A guard is *settled* if the script can only succeed through that branch.
-A *jump* is an ``exit``, ``return``, ``break`` or ``continue``. If only some branches jump, the jump stays *pending*
-until `scope` reaches its target.
-
-Combines the states that the branches of an undecidable condition leave behind.
+Each kind of loop has a generator that prepares the next pass, and yields whether that pass certainly happens. A loop
+that waits or retries is assumed to succeed.
 """
 
 from __future__ import annotations
@@ -48,9 +45,98 @@ _IRRELEVANT = re.compile(
 )
 
 
+def run_if(shell: Shell, statement: ShellStatement) -> Status:
+    """Evaluate an ``if`` statement."""
+    condition, *branches = statement.children
+    at, since = shell.at, len(shell.trace)
+    status = run_tested(shell, condition, is_condition=True)
+    if status is not None:
+        then, otherwise = branches
+        taken, skipped = (then, otherwise) if status else (otherwise, then)
+        if shell.is_assumed:
+            explore(shell, at, partial(shell.run, skipped))
+        return shell.run(taken)
+    shell.at = at
+    return fork(shell, [partial(shell.run, branch) for branch in branches], since)
+
+
+def run_list(shell: Shell, statement: ShellStatement) -> Status:
+    """Evaluate commands that ``&&`` and ``||`` join."""
+    at, since, assumptions = shell.at, len(shell.trace), shell.assumptions
+    status = run_tested(shell, statement.children[0])
+    for link in statement.children[1:]:
+        wanted, command = link.kind == "&&", link.children[0]
+        action = partial(shell.run, command) if link is statement.children[-1] else partial(run_tested, shell, command)
+        if status is None:
+            status = fork(shell, [action, partial(bool, not wanted)], since)
+        elif status == wanted:
+            status = action()
+        elif shell.assumptions > assumptions:
+            explore(shell, at, action, merges=True)
+    return status
+
+
+def run_case(shell: Shell, statement: ShellStatement) -> Status:
+    """Evaluate a ``case`` statement."""
+    subject = expand(shell, statement.words[0])
+    shell.trace.append(f"test {subject.text}")
+    branches: list[Callable[[], Status]] = []
+    for item in statement.children:
+        status = any_of(
+            _matches(None if shell.state.unmodelled else subject.settled, expand_pattern(shell, word))
+            for word in item.words
+        )
+        if status is not False:
+            branches.append(partial(shell.run, item))
+        if status:
+            break
+    else:
+        branches.append(lambda: True)
+    return branches[0]() if len(branches) == 1 else fork(shell, branches, len(shell.trace) - 1)
+
+
 def run_loop(shell: Shell, statement: ShellStatement) -> Status:
     """Evaluate a ``for``, ``while`` or ``until`` loop."""
     return scope(shell, [f"break{shell.loop_depth}"], partial(_repeat, shell, statement))
+
+
+def fork(shell: Shell, branches: Sequence[Callable[[], Status]], since: int) -> Status:
+    """Evaluate alternative branches and merge their effects. The condition starts at index `since` of the trace.
+
+    An error handler is assumed not to run. If one branch creates the marker file that the condition tests, the other
+    branch is also assumed not to run.
+    """
+    at, before, stdout = shell.at, shell.state, shell.stdout
+    evidence = "\n".join(shell.trace[since:][-20:])
+    # Run each branch from the same state.
+    outcomes, outputs = [], []
+    for branch in branches:
+        shell.state, shell.stdout = before, []
+        calls = len(shell.calls)
+        outcome = _attempt(shell, branch, BranchGuard(at, evidence))
+        if _handles_error(outcome):
+            shell.unlikely += shell.calls[calls:]
+            del shell.calls[calls:]
+        else:
+            outcomes.append(outcome)
+            outputs.append(at.join(shell.stdout))
+    shell.stdout = stdout
+    if not outcomes:
+        raise Jump("exit", status=False)
+    stdout.append(merge_texts(shell, outputs, at))
+    successes = [outcome for outcome in outcomes if not (outcome.jump and outcome.status is False)]
+    if len(successes) == 1:
+        successes[0].guard.settled = True
+    # The script continues from the branches that do not jump. The jumps of the others stay pending.
+    continuing = [outcome for outcome in outcomes if outcome.jump is None] or outcomes[-1:]
+    continuing = [outcome for outcome in continuing if outcome.guard.settled] or continuing
+    for outcome in outcomes:
+        if outcome.jump and all(outcome is not other for other in continuing):
+            shell.pending.append((outcome, BranchGuard(at, evidence, settled=outcome.status is False)))
+    shell.state = merge_states(shell, [outcome.state for outcome in continuing], continuing[0].guard)
+    if continuing[0].jump:
+        raise continuing[0].jump
+    return _common([outcome.status for outcome in continuing])
 
 
 def _repeat(shell: Shell, statement: ShellStatement) -> Status:
@@ -163,45 +249,6 @@ def _progress(shell: Shell) -> object:
     return values, shell.stdin, shell.state.arguments
 
 
-def fork(shell: Shell, branches: Sequence[Callable[[], Status]], since: int) -> Status:
-    """Evaluate alternative branches and merge their effects. The condition starts at index `since` of the trace.
-
-    An error handler is assumed not to run. If one branch creates the marker file that the condition tests, the other
-    branch is also assumed not to run.
-    """
-    at, before, stdout = shell.at, shell.state, shell.stdout
-    evidence = "\n".join(shell.trace[since:][-20:])
-    # Run each branch from the same state.
-    outcomes, outputs = [], []
-    for branch in branches:
-        shell.state, shell.stdout = before, []
-        calls = len(shell.calls)
-        outcome = _attempt(shell, branch, BranchGuard(at, evidence))
-        if _handles_error(outcome):
-            shell.unlikely += shell.calls[calls:]
-            del shell.calls[calls:]
-        else:
-            outcomes.append(outcome)
-            outputs.append(at.join(shell.stdout))
-    shell.stdout = stdout
-    if not outcomes:
-        raise Jump("exit", status=False)
-    stdout.append(merge_texts(shell, outputs, at))
-    successes = [outcome for outcome in outcomes if not (outcome.jump and outcome.status is False)]
-    if len(successes) == 1:
-        successes[0].guard.settled = True
-    # The script continues from the branches that do not jump. The jumps of the others stay pending.
-    continuing = [outcome for outcome in outcomes if outcome.jump is None] or outcomes[-1:]
-    continuing = [outcome for outcome in continuing if outcome.guard.settled] or continuing
-    for outcome in outcomes:
-        if outcome.jump and all(outcome is not other for other in continuing):
-            shell.pending.append((outcome, BranchGuard(at, evidence, settled=outcome.status is False)))
-    shell.state = merge_states(shell, [outcome.state for outcome in continuing], continuing[0].guard)
-    if continuing[0].jump:
-        raise continuing[0].jump
-    return _common([outcome.status for outcome in continuing])
-
-
 def explore(shell: Shell, at: Str, action: Callable[[], Status], *, merges: bool = False) -> None:
     """Evaluate code that is assumed not to run, and record its calls as unlikely.
 
@@ -266,56 +313,6 @@ def run_tested(shell: Shell, statement: ShellStatement, *, is_condition: bool = 
         return shell.run(statement)
     finally:
         shell.in_condition, shell.is_tested = outer
-
-
-def run_if(shell: Shell, statement: ShellStatement) -> Status:
-    """Evaluate an ``if`` statement."""
-    condition, *branches = statement.children
-    at, since = shell.at, len(shell.trace)
-    status = run_tested(shell, condition, is_condition=True)
-    if status is not None:
-        then, otherwise = branches
-        taken, skipped = (then, otherwise) if status else (otherwise, then)
-        if shell.is_assumed:
-            explore(shell, at, partial(shell.run, skipped))
-        return shell.run(taken)
-    shell.at = at
-    return fork(shell, [partial(shell.run, branch) for branch in branches], since)
-
-
-def run_list(shell: Shell, statement: ShellStatement) -> Status:
-    """Evaluate commands that ``&&`` and ``||`` join."""
-    at, since, assumptions = shell.at, len(shell.trace), shell.assumptions
-    status = run_tested(shell, statement.children[0])
-    for link in statement.children[1:]:
-        wanted, command = link.kind == "&&", link.children[0]
-        action = partial(shell.run, command) if link is statement.children[-1] else partial(run_tested, shell, command)
-        if status is None:
-            status = fork(shell, [action, partial(bool, not wanted)], since)
-        elif status == wanted:
-            status = action()
-        elif shell.assumptions > assumptions:
-            explore(shell, at, action, merges=True)
-    return status
-
-
-def run_case(shell: Shell, statement: ShellStatement) -> Status:
-    """Evaluate a ``case`` statement."""
-    subject = expand(shell, statement.words[0])
-    shell.trace.append(f"test {subject.text}")
-    branches: list[Callable[[], Status]] = []
-    for item in statement.children:
-        status = any_of(
-            _matches(None if shell.state.unmodelled else subject.settled, expand_pattern(shell, word))
-            for word in item.words
-        )
-        if status is not False:
-            branches.append(partial(shell.run, item))
-        if status:
-            break
-    else:
-        branches.append(lambda: True)
-    return branches[0]() if len(branches) == 1 else fork(shell, branches, len(shell.trace) - 1)
 
 
 def _handles_error(outcome: BranchOutcome) -> bool:

@@ -1,10 +1,10 @@
 """Expands shell words: braces, parameters, substitutions, field splitting and file name patterns.
 
+Parameters have forms such as ``$1``, ``${hosts[@]}`` and ``${name:-default}``.
+
 A word first becomes *chunks*, which are pieces of expanded text that remember their quoting. The chunks are then joined
 or split into fields. An unknown value, such as a program's output, expands to a placeholder that `MARKER` matches.
 `shell.spend` counts work against the evaluation's limit.
-
-Expands parameters, such as ``$1``, ``${hosts[@]}`` and ``${name:-default}``.
 """
 
 from __future__ import annotations
@@ -35,15 +35,6 @@ ARGUMENT = "ARG"
 _RUN_TIME_NAMES = frozenset(
     ("?", "$", "!", "-", "", "RANDOM", "SECONDS", "UID", "EUID", "BASH_REMATCH", "PIPESTATUS", "FUNCNAME", "_")
 )
-
-
-class _Chunk(NamedTuple):
-    """Expanded text. It `splits` at field separators, and it `separates` if it is a further element of a list."""
-
-    text: Str
-    quoted: bool
-    splits: bool = False
-    separates: bool = False
 
 
 def expand(shell: Shell, word: ShellWord) -> Str:
@@ -81,6 +72,15 @@ def expand_fields(shell: Shell, words: Iterable[ShellWord]) -> list[Str]:
                 if names or field.settled != "" or not field.value or is_kept:
                     fields += [field.with_value(name) for name in names] or [field]
     return fields
+
+
+class _Chunk(NamedTuple):
+    """Expanded text. It `splits` at field separators, and it `separates` if it is a further element of a list."""
+
+    text: Str
+    quoted: bool
+    splits: bool = False
+    separates: bool = False
 
 
 def _plain_field(shell: Shell, word: ShellWord) -> Str | None:

@@ -1,10 +1,10 @@
-"""Simulates the programs that only print text, such as ``cat``, ``grep`` and ``envsubst``.
+"""Simulates the programs that transform text, such as ``cat``, ``grep`` and ``envsubst``.
 
-`FILTERS` maps each name to a function that takes the arguments. It returns the output, or None if that is unknown.
+`FILTERS` maps the name of each program that only prints to a function that takes the arguments. It returns the output,
+or None if that is unknown. `jq` covers what set-up scripts need: building a body from arguments, selecting a field, and
+``@uri``.
 
-The uses of ``jq`` that set-up scripts need: building a body from arguments, selecting a field, and ``@uri``.
-
-Programs that fill a template from the environment: dockerize, gomplate, j2 and envtpl.
+`render_template` simulates the programs that fill a template from the environment: dockerize, gomplate, j2 and envtpl.
 """
 
 from __future__ import annotations

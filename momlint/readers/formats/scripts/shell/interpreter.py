@@ -1,7 +1,8 @@
-"""Evaluates shell statements, and starts the functions and scripts that they name.
+"""Evaluates shell statements with their redirections, and starts the functions and scripts that they name.
 
-`Interpreter.run` evaluates a parsed statement, and `Interpreter.invoke` dispatches an expanded command. A command or
-option becomes a gap if the allow-lists mark it as not modelled. Everything after a gap is uncertain.
+`Interpreter.run` evaluates a parsed statement, and `Interpreter.invoke` dispatches an expanded command. A script runs
+in the same shell or in a new one. A command or option becomes a gap if the allow-lists mark it as not modelled.
+Everything after a gap is uncertain.
 
 The interpreter shares its state with the other modules through the base class `Shell`:
 
@@ -9,12 +10,8 @@ The interpreter shares its state with the other modules through the base class `
 - `skip` records a gap. Evaluation continues, and `state.unmodelled` is set from then on.
 - `status` is the result of the last command: true, false, or None if it is unknown. If it is false, `code` is the exit
   code.
-- `assumptions` counts the commands that are assumed to succeed. If a condition raises the count, `branches` also
+- `assumptions` counts the commands that are assumed to succeed. If a condition raises the count, `control_flow` also
   explores the branch that is not taken.
-
-Redirects the input and output of a statement.
-
-Starts the scripts that a command names, in the same shell or in a new one.
 """
 
 from __future__ import annotations

@@ -1,11 +1,10 @@
 """Parses a shell script with tree-sitter-bash.
 
-Reduces a script to its outline: keywords and operators, with one placeholder for each simple command.
+tree-sitter-bash parses the script's *outline*: its keywords and operators, with one placeholder for each simple
+command. It does not get the script itself, because its lexer misreads common input without reporting an error. It
+splits ``http://$host:$port/api`` into two words, and it can join a pipeline with the next line.
 
-tree-sitter-bash parses the outline instead of the script, because its lexer misreads common input without reporting an
-error. It splits ``http://$host:$port/api`` into two words, and it can join a pipeline with the next line.
-
-Scans shell words: quotes, escapes and expansions.
+`Scanner` therefore scans the words, with their quotes, escapes and expansions.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
 """The state of a shell during evaluation, and the record of the programs that it calls.
 
-The files that exist before a script starts.
-
-Marks the pieces of a script that end up in a credential.
+`Disk` holds the files that exist before the script starts. `mark_command` and `mark_text` mark the pieces of the script
+that end up in a credential.
 """
 
 from __future__ import annotations
