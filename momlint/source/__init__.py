@@ -1,10 +1,11 @@
 """Reads source files, and keeps the location of every value. Nothing here knows a broker product.
 
-- Topology files: `reader` parses YAML into the `nodes`. Start there.
-- Packaging files, such as Compose files: `values` defines located strings, and `value_parsing` and `json_values` parse
-them.
+- Topology files: `reader` parses YAML into the `yaml_nodes`. Start there.
+- Packaging files, such as Compose files: `yaml_values` and `json_values` parse them into the located `values`.
+- Tables: `tables` defines them, and `csv_table` and `parquet_table` read them.
+- Templates: `placeholders` finds what is not rendered, and `jinja` renders.
 - Edits: `patching` changes a file and preserves its layout.
-- Records that the products fill and the checks read: `choices`, `clients`, `durability`, `gaps`, `inlets` and `stores`.
+- The files of a run: `workspace` and `files` give access to them, and `revisions` reads them from Git.
 """
 
 from momlint.source.comments import Suppression

@@ -2,8 +2,6 @@
 
 `json.detect_encoding` alone selects UTF-8, UTF-16 or UTF-32, from the first four bytes. JSON and YAML 1.2 have the
 same rules for that. `momlint.readers.products.text` adds what a broker does differently, such as reading Latin-1.
-
-Shortens source text for use in messages.
 """
 
 from __future__ import annotations

@@ -1,17 +1,9 @@
-"""Holds the rows of a DataFrame that replaces the file of a table.
-
-Presents Parquet files or a DataFrame as a table. It reads only the columns that the topology uses.
+"""Presents Parquet files or a DataFrame as a table. It reads only the columns that the topology uses.
 
 Neither has lines, so each file gets a text for excerpts. Line 2 shows row 2, as in ``name=orders, source=dc01``. The
 rows of a DataFrame have no number, so each is a file of its own, such as ``registry.topics[name=orders, source=dc01]``.
 
 The *position* of a Parquet row has the number of its file, above `ROW_BITS` bits for its index in that file.
-
-Lists the files of a Parquet table as Spark does, and refuses a folder whose files are not simply its rows.
-
-topics/_SUCCESS                      hidden, because it starts with `_`
-topics/level=gold/000000_0           a part, whatever its name
-topics/_delta_log/                   a log, which says that some parts are outdated
 """
 
 from __future__ import annotations
@@ -339,7 +331,14 @@ def is_parquet(name: str) -> bool:
 
 
 def parquet_files(path: str, access: Access) -> list[str]:
-    """Return a file, or the parts of a folder in order. Raise `OSError` or `InvalidParquet`."""
+    """Return a file, or the parts of a folder in order. Raise `OSError` or `InvalidParquet`.
+
+    It lists the files as Spark does, and refuses a folder whose files are not simply its rows::
+
+        topics/_SUCCESS                      hidden, because it starts with `_`
+        topics/level=gold/000000_0           a part, whatever its name
+        topics/_delta_log/                   a log, which says that some parts are outdated
+    """
     access.check(path.rstrip("/") or path)
     log, files = through_snapshot(("parts", path), partial(_listing, path, access))
     return checked_parts(path, files, log)

@@ -1,8 +1,9 @@
-"""Finds and fills the placeholders that templates and start-up scripts leave in broker configuration.
+"""Finds and fills the placeholders that templates and start-up scripts leave in a file.
 
-Finds unrendered template placeholders: ``{{ … }}`` and ``{% … %}``.
-
-Recognises the statements and comments of Jinja, Go, ERB, Mustache and Terraform templates.
+- `expand` fills the placeholders of a broker's configuration, such as ``${HUB}``. `unknown_names` lists those that
+  remain.
+- `find_placeholders` finds ``{{ … }}`` and ``{% … %}`` in a topology file that nobody has rendered.
+- `TAG` matches the statements and comments of Jinja, Go, ERB, Mustache and Terraform templates.
 """
 
 from __future__ import annotations
@@ -45,11 +46,11 @@ TAG: Final = re.compile(
     re.DOTALL,
 )
 #: Matches the code of a statement that opens a block, such as ``if tls``, ``#hosts`` or ``@hosts.each do |host|``.
-_OPENS: Final = re.compile(
+_OPENS_BLOCK: Final = re.compile(
     r"(?:if|unless|for|range|with|define|block|macro|call|filter|raw|case|while)\b|[#^]\w|set \w+$"
     r"|[^}].*(?:\bdo(?: *\|[^|]*\|)?|\{)$"
 )
-_CLOSES: Final = re.compile(r"end[a-z]*(?: \w+)?$|/\w|\}$")
+_CLOSES_BLOCK: Final = re.compile(r"end[a-z]*(?: \w+)?$|/\w|\}$")
 
 
 def expand(text: str, variables: Mapping[str, str]) -> str:
@@ -111,7 +112,7 @@ def find_placeholders(text: str) -> Iterator[tuple[int, int]]:
     """
     if "{{" not in text and "{%" not in text:
         return
-    finder = _Finder(text)
+    finder = _CloserFinder(text)
     position = 0
     while (match := _OPENER.search(text, position)) is not None:
         start, opener = match.start(), match[0]
@@ -126,7 +127,7 @@ def find_placeholders(text: str) -> Iterator[tuple[int, int]]:
         position = end
 
 
-class _Finder:
+class _CloserFinder:
     """Finds closing delimiters, and caches failures so that no line is searched twice."""
 
     def __init__(self, text: str) -> None:
@@ -162,6 +163,6 @@ def code_of(tag: re.Match[str]) -> str:
 
 def depth_change(code: str) -> int:
     """Return 1 if a statement opens a block, -1 if it closes one, and otherwise 0."""
-    if _OPENS.match(code):
+    if _OPENS_BLOCK.match(code):
         return 1
-    return -1 if _CLOSES.match(code) else 0
+    return -1 if _CLOSES_BLOCK.match(code) else 0

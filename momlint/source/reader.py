@@ -1,9 +1,7 @@
-"""Selects a reader by file extension, with YAML as the default, and caches parsed files.
+"""Reads a file into documents with source positions. Invalid input produces problems, never an exception.
 
-Every reader returns a `momlint.source.Source`, so later stages are independent of the format. Invalid input is reported
-in `Source.problems`.
-
-Reads YAML bytes into documents with source positions. Invalid input produces problems, never an exception.
+`read_source` parses YAML. `read_any` first selects a reader by the file's extension. Every reader returns a `Source`,
+so later stages are independent of the format. `Readings` caches the files that an editor has open.
 """
 
 from __future__ import annotations
@@ -17,7 +15,7 @@ from typing import TypeAlias
 from momlint.base.phrasing import phrase
 from momlint.findings import Position, Problem, Span
 from momlint.source.comments import Comments, Suppression, find_suppressions
-from momlint.source.decoding import Text, decode
+from momlint.source.decoding import Text, decode, excerpt
 from momlint.source.garbage_collector import collector_paused
 from momlint.source.yaml_nodes import Document, DocumentRegion, ReadingLimits, Tree
 
@@ -50,65 +48,6 @@ class Source:
         return self._text.text
 
 
-#: Parses a file, given its content and name. It must not raise on invalid content.
-Reader: TypeAlias = Callable[[bytes, str], Source]
-
-#: Readers by lower-case extension, including the dot. The longest match wins, and YAML is the default.
-READERS: dict[str, Reader] = {}
-
-
-def read_any(data: bytes, file: str) -> Source:
-    """Parse a file with the reader for its extension."""
-    reader = _reader_of(file)
-    return read_source(data, file) if reader is None else reader(data, file)
-
-
-def _reader_of(file: str) -> Reader | None:
-    """Return the reader registered for a file's extension, or None for YAML."""
-    name = file.lower()
-    ending = max((extension for extension in READERS if name.endswith(extension)), key=len, default=None)
-    return None if ending is None else READERS[ending]
-
-
-@dataclass(slots=True)
-class _Read:
-    """A file's latest content and parse result."""
-
-    data: bytes
-    source: Source
-
-
-class Readings:
-    """A caching `Reader` for files that are being edited.
-
-    It returns the same object for unchanged content, so callers must not modify sources. It is thread-safe and may be
-    interrupted at any point. It keeps the most recently parsed files, up to `most` bytes of input. A parsed file takes
-    about twenty times its size in memory.
-    """
-
-    def __init__(self, most: int = 5_000_000) -> None:
-        self._most = most
-        self._read: OrderedDict[str, _Read] = OrderedDict()
-
-    def __call__(self, data: bytes, file: str) -> Source:
-        before = self._read.get(file)
-        if before is not None and before.data == data:
-            return before.source
-        source = read_any(data, file)
-        self._keep(file, _Read(data, source))
-        return source
-
-    def _keep(self, file: str, read: _Read) -> None:
-        # Copy and swap, so that other threads see either the old or the new cache.
-        kept = OrderedDict(self._read)
-        kept[file] = read
-        kept.move_to_end(file)
-        size = sum(len(entry.data) for entry in kept.values())
-        while size > self._most and len(kept) > 1:
-            size -= len(kept.popitem(last=False)[1].data)
-        self._read = kept
-
-
 def read_source(data: bytes, file: str = "<input>", *, limits: ReadingLimits = _DEFAULT_LIMITS) -> Source:
     """Parse a YAML file.
 
@@ -137,11 +76,69 @@ def read_source(data: bytes, file: str = "<input>", *, limits: ReadingLimits = _
     return Source(file, text, documents, problems, suppressions, unreadable=len(regions) - len(documents))
 
 
+#: Parses a file, given its content and name. It must not raise on invalid content.
+Reader: TypeAlias = Callable[[bytes, str], Source]
+
+#: Readers by lower-case extension, including the dot. The longest match wins, and YAML is the default.
+READERS: dict[str, Reader] = {}
+
+
+def read_any(data: bytes, file: str) -> Source:
+    """Parse a file with the reader for its extension."""
+    reader = _reader_of(file)
+    return read_source(data, file) if reader is None else reader(data, file)
+
+
+def _reader_of(file: str) -> Reader | None:
+    """Return the reader registered for a file's extension, or None for YAML."""
+    name = file.lower()
+    ending = max((extension for extension in READERS if name.endswith(extension)), key=len, default=None)
+    return None if ending is None else READERS[ending]
+
+
+@dataclass(slots=True)
+class _ParsedFile:
+    """A file's latest content and parse result."""
+
+    data: bytes
+    source: Source
+
+
+class Readings:
+    """A caching `Reader` for files that are being edited.
+
+    It returns the same object for unchanged content, so callers must not modify sources. It is thread-safe and may be
+    interrupted at any point. It keeps the most recently parsed files, up to `most` bytes of input. A parsed file takes
+    about twenty times its size in memory.
+    """
+
+    def __init__(self, most: int = 5_000_000) -> None:
+        self._most = most
+        self._read: OrderedDict[str, _ParsedFile] = OrderedDict()
+
+    def __call__(self, data: bytes, file: str) -> Source:
+        before = self._read.get(file)
+        if before is not None and before.data == data:
+            return before.source
+        source = read_any(data, file)
+        self._keep(file, _ParsedFile(data, source))
+        return source
+
+    def _keep(self, file: str, read: _ParsedFile) -> None:
+        # Copy and swap, so that other threads see either the old or the new cache.
+        kept = OrderedDict(self._read)
+        kept[file] = read
+        kept.move_to_end(file)
+        size = sum(len(entry.data) for entry in kept.values())
+        while size > self._most and len(kept) > 1:
+            size -= len(kept.popitem(last=False)[1].data)
+        self._read = kept
+
+
 def _find_templates(
     text: Text, comments: Comments, regions: Sequence[DocumentRegion]
 ) -> tuple[set[int], list[Problem]]:
     """Return the indices of the documents that contain template placeholders, and a problem for the first one."""
-    from momlint.source.decoding import excerpt
     from momlint.source.placeholders import find_placeholders
 
     placeholders, indices = [], set()

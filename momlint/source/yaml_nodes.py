@@ -1,8 +1,4 @@
-"""Maps a substring of a YAML scalar to its source span, allowing for quotes, escapes, folding and indentation.
-
-Defines a parsed YAML document, and the limits for parsing one file.
-
-Defines the YAML node tree, with source positions.
+"""Defines YAML documents and their nodes, with source positions and scalar values.
 
 Nodes store 0-based lines and columns, counted in characters. Spans, scalar values and mapping entries are computed on
 demand, which keeps large files cheap to read.
@@ -10,10 +6,7 @@ demand, which keeps large files cheap to read.
 An alias (``*name``) resolves to the anchored node itself, with the span of its definition. `MappingEntry.alias`,
 `SequenceNode.alias` and `Located.via` give the position of the alias.
 
-Resolves scalar values with the YAML 1.2 core schema (YAML 1.2.2, section 10.3.2).
-
-There is one exception: a decimal with a leading zero, such as ``010`` or ``007.5``, is a string, because it is usually
-a name. YAML 1.1 forms such as ``yes``, ``on``, ``12:30:45`` and ``1_000`` are strings too.
+`inside` maps a part of a scalar to its span. It allows for quotes, escapes, folding and indentation.
 """
 
 from __future__ import annotations
@@ -62,86 +55,6 @@ _OCTAL = re.compile(r"0o[0-7]+")
 #: A decimal number such as `1.5`, `.5`, `1.` or `-2e3`, but not `007.5`.
 _FLOAT = re.compile(r"[-+]?(?:\.[0-9]+|(?:0|[1-9][0-9]*)(?:\.[0-9]*)?)(?:[eE][-+]?[0-9]+)?")
 _NUMBER_STARTS = frozenset("+-.0123456789")
-
-
-class _Letter(NamedTuple):
-    """A non-whitespace character of a scalar and its 0-based source position."""
-
-    character: str
-    line: int
-    start: int
-    end: int
-
-
-def inside(node: ScalarNode, lines: Sequence[str], start: int, end: int) -> Span | None:
-    """Return the source span of ``node.text[start:end]``, or None if it cannot be determined.
-
-    Apart from escapes, parsing a scalar changes only whitespace, so this counts the other characters. A blank substring
-    gets an empty span after the preceding character.
-    """
-    own_lines = tuple(lines[node.start_line : node.end_line + 1])
-    letters = _located(node.text, own_lines, node.start_line, node.start_column, node.end_column)
-    if not letters:
-        return None
-    first = sum(map(len, node.text[:start].split()))
-    count = sum(map(len, node.text[start:end].split()))
-    if count:
-        opening, closing = letters[first], letters[first + count - 1]
-        return Span(Position(opening.line + 1, opening.start + 1), Position(closing.line + 1, closing.end + 1))
-    before = letters[first - 1] if first else letters[0]
-    place = Position(before.line + 1, (before.end if first else before.start) + 1)
-    return Span(place, place)
-
-
-@lru_cache(maxsize=1)  # Callers locate each word of one scalar in turn.
-def _located(text: str, lines: tuple[str, ...], start_line: int, start_column: int, end_column: int) -> list[_Letter]:
-    """Return the letters in the lines of a scalar, or none unless they spell its text."""
-    letters = list(_letters(lines, start_line, start_column, end_column))
-    return letters if "".join(letter.character for letter in letters) == "".join(text.split()) else []
-
-
-def _letters(lines: Sequence[str], start_line: int, start_column: int, end_column: int) -> Iterator[_Letter]:
-    opener = lines[0][start_column : start_column + 1]
-    quote = opener if opener in ("'", '"') else ""
-    # A block's first line is its header: `|` or `>`, and perhaps a comment. No plain scalar begins with these.
-    for number in range(1 if opener in ("|", ">") else 0, len(lines)):
-        line = lines[number]
-        at = 0 if number else start_column + len(quote)
-        stop = end_column - len(quote) if number == len(lines) - 1 else len(line)
-        while at < stop:
-            character, width = _character(line, at, quote)
-            if not character.isspace():
-                yield _Letter(character, start_line + number, at, at + width)
-            at += width
-
-
-def _character(line: str, at: int, quote: str) -> tuple[str, int]:
-    """Decode the character at column `at`, and return it with its width in the source."""
-    character, following = line[at], line[at + 1 : at + 2]
-    if quote == "'" and character == following == "'":
-        return "'", 2
-    if quote == '"' and character == "\\":
-        if following in _THEMSELVES and following:
-            return following, 2
-        if following in _SPACES:
-            return " ", 2
-        if escape := _HEXADECIMAL_ESCAPE.match(line, at):
-            code = int(escape[escape.lastindex or 0], 16)
-            return (chr(code) if code <= 0x10FFFF else "\\"), len(escape[0])
-    return character, 1
-
-
-class ReadingLimits(NamedTuple):
-    """Resource limits for parsing one file.
-
-    `depth` limits nesting, with aliases expanded. `alias_nodes` limits the total number of nodes that aliases expand
-    to. `merged_entries` limits the total number of entries that merge keys add. Small files get a lower merge limit
-    (see `most_merged`), so the cost stays proportional to the file size.
-    """
-
-    depth: int = 100
-    alias_nodes: int = 5_000_000
-    merged_entries: int = 1_000_000
 
 
 class Positioned:
@@ -362,43 +275,6 @@ class MappingNode(Positioned):
 Node: TypeAlias = ScalarNode | SequenceNode | MappingNode
 
 
-@dataclass(slots=True, eq=False)
-class DocumentRegion:
-    """One YAML document of a file, parsed as far as possible.
-
-    It runs from `first_line` (0-based) to the next region.
-
-    - `sure_until`: the (line, column) up to which the tree is reliable.
-    - `readable`: False if an error makes the document's meaning uncertain.
-    - `explicit_end`: the document ends with ``...``.
-    """
-
-    first_line: int
-    root: Node | None = None
-    readable: bool = True
-    explicit_end: bool = False
-    sure_until: tuple[int, int] = (0, 0)
-    problems: list[Problem] = field(default_factory=list)
-
-    def report(self, span: Span, message: str, advice: str, *related: Related) -> None:
-        """Record a syntax error that does not end the document."""
-        self.problems.append(Problem("MOM101", span, message, advice, related))
-
-
-class Abandoned(Exception):
-    """A document exceeded a reading limit at the 0-based `line`."""
-
-    def __init__(self, span: Span, message: str, advice: str) -> None:
-        super().__init__(message)
-        self.problem = Problem("MOM101", span, message, advice)
-        self.line = span.start.line - 1
-
-
-def most_merged(text: Text, limits: ReadingLimits) -> int:
-    """Return the maximum number of entries that merge keys may add in this text."""
-    return min(limits.merged_entries, max(_FEW_MERGED, _MERGED_A_CHARACTER * len(text.text)))
-
-
 class GeneratedMapping(MappingNode):
     """The root of a generated document. Only a finding or an edit needs its nodes, so `build` makes them on demand.
 
@@ -533,7 +409,12 @@ def _nearest(
 
 
 def resolve_plain(text: str) -> ScalarValue:
-    """Return the value of a plain (unquoted, untagged) scalar."""
+    """Return the value of a plain (unquoted, untagged) scalar.
+
+    This follows the core schema of YAML 1.2.2 (section 10.3.2), with one exception. A decimal with a leading zero, such
+    as ``010`` or ``007.5``, is a string, because it is usually a name. YAML 1.1 forms such as ``yes``, ``on``,
+    ``12:30:45`` and ``1_000`` are strings too.
+    """
     if text in _WORDS:
         return _WORDS[text]
     if text[0] not in _NUMBER_STARTS or len(text) > LONGEST_NUMBER:
@@ -574,3 +455,120 @@ def fits(value: ScalarValue, tag: str) -> bool:
             return isinstance(value, (int, float)) and not isinstance(value, bool)
         case _:
             return True
+
+
+class ReadingLimits(NamedTuple):
+    """Resource limits for parsing one file.
+
+    `depth` limits nesting, with aliases expanded. `alias_nodes` limits the total number of nodes that aliases expand
+    to. `merged_entries` limits the total number of entries that merge keys add. Small files get a lower merge limit
+    (see `most_merged`), so the cost stays proportional to the file size.
+    """
+
+    depth: int = 100
+    alias_nodes: int = 5_000_000
+    merged_entries: int = 1_000_000
+
+
+@dataclass(slots=True, eq=False)
+class DocumentRegion:
+    """One YAML document of a file, parsed as far as possible.
+
+    It runs from `first_line` (0-based) to the next region.
+
+    - `sure_until`: the (line, column) up to which the tree is reliable.
+    - `readable`: False if an error makes the document's meaning uncertain.
+    - `explicit_end`: the document ends with ``...``.
+    """
+
+    first_line: int
+    root: Node | None = None
+    readable: bool = True
+    explicit_end: bool = False
+    sure_until: tuple[int, int] = (0, 0)
+    problems: list[Problem] = field(default_factory=list)
+
+    def report(self, span: Span, message: str, advice: str, *related: Related) -> None:
+        """Record a syntax error that does not end the document."""
+        self.problems.append(Problem("MOM101", span, message, advice, related))
+
+
+class Abandoned(Exception):
+    """A document exceeded a reading limit at the 0-based `line`."""
+
+    def __init__(self, span: Span, message: str, advice: str) -> None:
+        super().__init__(message)
+        self.problem = Problem("MOM101", span, message, advice)
+        self.line = span.start.line - 1
+
+
+def most_merged(text: Text, limits: ReadingLimits) -> int:
+    """Return the maximum number of entries that merge keys may add in this text."""
+    return min(limits.merged_entries, max(_FEW_MERGED, _MERGED_A_CHARACTER * len(text.text)))
+
+
+def inside(node: ScalarNode, lines: Sequence[str], start: int, end: int) -> Span | None:
+    """Return the source span of ``node.text[start:end]``, or None if it cannot be determined.
+
+    Apart from escapes, parsing a scalar changes only whitespace, so this counts the other characters. A blank substring
+    gets an empty span after the preceding character.
+    """
+    own_lines = tuple(lines[node.start_line : node.end_line + 1])
+    letters = _located(node.text, own_lines, node.start_line, node.start_column, node.end_column)
+    if not letters:
+        return None
+    first = sum(map(len, node.text[:start].split()))
+    count = sum(map(len, node.text[start:end].split()))
+    if count:
+        opening, closing = letters[first], letters[first + count - 1]
+        return Span(Position(opening.line + 1, opening.start + 1), Position(closing.line + 1, closing.end + 1))
+    before = letters[first - 1] if first else letters[0]
+    place = Position(before.line + 1, (before.end if first else before.start) + 1)
+    return Span(place, place)
+
+
+class _Letter(NamedTuple):
+    """A non-whitespace character of a scalar and its 0-based source position."""
+
+    character: str
+    line: int
+    start: int
+    end: int
+
+
+@lru_cache(maxsize=1)  # Callers locate each word of one scalar in turn.
+def _located(text: str, lines: tuple[str, ...], start_line: int, start_column: int, end_column: int) -> list[_Letter]:
+    """Return the letters in the lines of a scalar, or none unless they spell its text."""
+    letters = list(_letters(lines, start_line, start_column, end_column))
+    return letters if "".join(letter.character for letter in letters) == "".join(text.split()) else []
+
+
+def _letters(lines: Sequence[str], start_line: int, start_column: int, end_column: int) -> Iterator[_Letter]:
+    opener = lines[0][start_column : start_column + 1]
+    quote = opener if opener in ("'", '"') else ""
+    # A block's first line is its header: `|` or `>`, and perhaps a comment. No plain scalar begins with these.
+    for number in range(1 if opener in ("|", ">") else 0, len(lines)):
+        line = lines[number]
+        at = 0 if number else start_column + len(quote)
+        stop = end_column - len(quote) if number == len(lines) - 1 else len(line)
+        while at < stop:
+            character, width = _character(line, at, quote)
+            if not character.isspace():
+                yield _Letter(character, start_line + number, at, at + width)
+            at += width
+
+
+def _character(line: str, at: int, quote: str) -> tuple[str, int]:
+    """Decode the character at column `at`, and return it with its width in the source."""
+    character, following = line[at], line[at + 1 : at + 2]
+    if quote == "'" and character == following == "'":
+        return "'", 2
+    if quote == '"' and character == "\\":
+        if following in _THEMSELVES and following:
+            return following, 2
+        if following in _SPACES:
+            return " ", 2
+        if escape := _HEXADECIMAL_ESCAPE.match(line, at):
+            code = int(escape[escape.lastindex or 0], 16)
+            return (chr(code) if code <= 0x10FFFF else "\\"), len(escape[0])
+    return character, 1

@@ -1,7 +1,8 @@
-"""Builds nodes with source positions from libyaml's events.
+"""Parses YAML text into nodes with source positions.
 
-libyaml parses the structure. This module builds the tree, handles anchors and tags, and enforces the limits. It uses an
-explicit stack, so deep nesting cannot exhaust Python's. After a fatal error it resumes at the next document.
+libyaml parses the structure, and is loaded on first use. `compose` builds the tree from its events. It handles anchors,
+tags, merge keys and duplicate keys, and enforces the limits. It uses an explicit stack, so deep nesting cannot exhaust
+Python's. After a fatal error it resumes at the next document.
 
 It works around these libyaml behaviours:
 
@@ -10,10 +11,6 @@ It works around these libyaml behaviours:
 - A missing value may be positioned at the next token.
 - A new document needs a ``---`` line, although YAML also allows one after a ``...`` line.
 - A parser cannot be used again after it raises an error.
-
-Expands merge keys, reports duplicate keys, and measures what aliases expand to.
-
-Loads libyaml on first use, and feeds it a range of text.
 """
 
 from __future__ import annotations

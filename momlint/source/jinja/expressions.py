@@ -1,6 +1,7 @@
 """Evaluates Jinja expressions. An expression that cannot be evaluated has an `UnknownTemplateValue` result.
 
-Remembers where the values of variables are written, so that a finding can point at a value instead of its use.
+`VariableDefinitions` remembers where a variable's value is written, so that a finding can point there instead of at
+its use.
 """
 
 from __future__ import annotations
