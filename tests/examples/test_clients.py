@@ -80,7 +80,7 @@ BROKEN: dict[str, tuple[str, list[str], list[str]]] = {
 @pytest.mark.parametrize("engine", ["auto", "graph", "smt"])
 @pytest.mark.parametrize("example", SAFE)
 def test_safe_examples_have_no_findings(example: str, engine: str) -> None:
-    code, report = check(f"clients/{example}", "--engine", engine)
+    code, report = check(f"protocols/clients/{example}", "--engine", engine)
     assert (code, report["findings"]) == (0, [])
     assert report["summary"]["properties"] == SAFE[example]
 
@@ -88,7 +88,7 @@ def test_safe_examples_have_no_findings(example: str, engine: str) -> None:
 @pytest.mark.parametrize("engine", ["auto", "graph", "smt"])
 @pytest.mark.parametrize("example", BROKEN)
 def test_faulty_examples_give_the_expected_trace(example: str, engine: str) -> None:
-    code, report = check(f"clients/{example}", "--engine", engine)
+    code, report = check(f"protocols/clients/{example}", "--engine", engine)
     name, clients, trace = BROKEN[example]
     (finding,) = report["findings"]
     assert (code, finding["code"], finding["data"]["property"]) == (1, "MOM851", name)

@@ -10,13 +10,16 @@ from momlint.solvers.nusmv import run
 from tests.examples.checking import check, momlint, source_line
 from tests.prove.routed.engines.nusmv import nusmv
 
-SLIP = "three-brokers/slip.yaml"
+SLIP = "topologies/three-brokers/slip.yaml"
 
 
 @pytest.mark.parametrize(
     ("example", "queries", "engines"),
     # Each specification is a query. With `takeover`, so is the selection of the failures for each role.
-    [("six-brokers/topology.yaml", 5, ["ctl", "smt"]), ("three-brokers/topology.yaml", 3 + 2, ["ctl"])],
+    [
+        ("topologies/six-brokers/topology.yaml", 5, ["ctl", "smt"]),
+        ("topologies/three-brokers/topology.yaml", 3 + 2, ["ctl"]),
+    ],
 )
 def test_example_specifications_hold(example: str, queries: int, engines: list[str]) -> None:
     code, printed = momlint("check", "--select", "MOM7,MOM102", "--format", "json", f"examples/{example}")
@@ -44,7 +47,9 @@ def test_the_typo_is_reported() -> None:
     assert "publisher1 on = 2" in trace[failure + 1]
 
 
-@pytest.mark.parametrize(("example", "own"), [("three-brokers/topology.yaml", [True] * 3), (SLIP, [True, False])])
+@pytest.mark.parametrize(
+    ("example", "own"), [("topologies/three-brokers/topology.yaml", [True] * 3), (SLIP, [True, False])]
+)
 @pytest.mark.parametrize("shape", [(), ("--literal",)])
 @pytest.mark.slow
 def test_nusmv_agrees_on_failover(example: str, own: list[bool], shape: tuple[str, ...]) -> None:
@@ -56,7 +61,7 @@ def test_nusmv_agrees_on_failover(example: str, own: list[bool], shape: tuple[st
     assert answers[12:] == own
 
 
-@pytest.mark.parametrize("example", ["six-brokers/topology.yaml", "triangle/topology.yaml"])
+@pytest.mark.parametrize("example", ["topologies/six-brokers/topology.yaml", "topologies/triangle/topology.yaml"])
 @pytest.mark.parametrize("shape", [(), ("--literal",)])
 @pytest.mark.slow
 def test_nusmv_agrees_on_delivery(example: str, shape: tuple[str, ...]) -> None:
