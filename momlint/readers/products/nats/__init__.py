@@ -1,6 +1,6 @@
 """Reads nats-server configurations, and links the servers by routes, gateways and leaf nodes.
 
-This module registers the product. Start with `reader`, which builds one server, and then `leaves`, which links the
+This module registers the product. Start with `reader`, which builds one server, and then `links`, which links the
 servers. `server` holds the records that both use. `jetstream` models streams, and `packaging` reads charts, operators
 and scripts.
 """
@@ -70,10 +70,10 @@ _FAMILY = Family(
     FORWARDING["nats"].syntax,
     FORWARDING["nats"].guard,
     "nats",
-    link=f"{__name__}.leaves:link",
+    link=f"{__name__}.links:link",
     clusters=f"{__name__}.jetstream.clusters:describe",
     accounts=f"{__name__}.applications:accounts",
-    client_rights=f"{__name__}.client_rights:client_rights",
+    client_rights=f"{__name__}.applications:client_rights",
     facts=f"{__name__}.facts:facts",
     client_protocols=("nats", "mqtt"),
     has_queues=True,
@@ -86,8 +86,8 @@ NATS = Product(
     suffixes=(".conf", ".config", ".cfg", ".cnf", ".nats", ".inc"),
     detect=_detect,
     read=f"{__name__}.reader:read",
-    launch=f"{__name__}.launching:launch",
-    isolation=f"{__name__}.lone_servers:isolation",
+    launch=f"{__name__}.launch:launch",
+    isolation=f"{__name__}.link_faults:isolation",
     comments=("#", "//"),
     images=r"(?:^|library/|docker\.io/|bitnami/|bitnamilegacy/)nats|synadia/nats-server",
     packaging=f"{__name__}.packaging:PACKAGING",

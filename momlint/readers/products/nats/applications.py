@@ -1,11 +1,10 @@
-"""Lists what any client may do in an account of a NATS server, whichever user it is.
-
-Describes the account of an application at a NATS server, and the subjects that it may use there.
+"""Describes the account of an application at a NATS server, and the subjects that it may use there.
 
 The application checks call the function that `accounts` returns. `_Listener` finds the user of a client session and
-reads its permissions. `_Rights` then compares each subject that the application uses with them.
+reads its permissions. `_Rights` then compares each subject that the application uses with them. A subscribe permission
+may name a queue group after its subject, such as ``orders.* workers``.
 
-Evaluates the subscribe permissions that name a queue group after their subject, such as ``orders.* workers``.
+`client_rights` lists what any client may do in an account, whichever user it is.
 """
 
 from __future__ import annotations
@@ -41,6 +40,12 @@ _UNLISTED: Final = " "
 
 #: The queue groups that a client names. None stands for an unknown name.
 Groups: TypeAlias = tuple[str | None, ...]
+
+
+def accounts(network: Network) -> Callable[[Broker, ClientSession], Account | None]:
+    """Return the function that describes the account of a session."""
+    listeners = cache(partial(_Listener, network, may_have_streams=may_have_streams(network)))
+    return lambda broker, session: listeners(broker, session.protocol).account(session)
 
 
 def client_rights(network: Network) -> Callable[[Broker, str], ClientRights | None]:
@@ -87,12 +92,6 @@ def _rights(broker: Broker, account: str, *, has_streams: bool) -> ClientRights 
 def maps_client_certificates(broker: Broker) -> bool:
     """Return whether a server takes the user of each client from its certificate."""
     return broker.kind == "nats" and server_of(broker).maps_client_certificates
-
-
-def accounts(network: Network) -> Callable[[Broker, ClientSession], Account | None]:
-    """Return the function that describes the account of a session."""
-    listeners = cache(partial(_Listener, network, may_have_streams=may_have_streams(network)))
-    return lambda broker, session: listeners(broker, session.protocol).account(session)
 
 
 def may_have_streams(network: Network) -> bool:

@@ -3,11 +3,9 @@
 Each URL becomes a `Connection`. The checks that all products share compare it with the listener at the other end. Its
 `wording` gives the message and advice for each kind of mismatch.
 
-States the routes and gateways that a server opens to the addresses that it learns from its peers.
-
-Such a connection logs in with the server's own ``authorization``. One route between two servers is enough, and either
-may open it. A route that works in only one direction is therefore assumed. Each server opens its own gateway
-connections.
+A server also opens routes and gateways to the addresses that it learns from its peers (`learnt_connections`). Such a
+connection logs in with the server's own ``authorization``. One route between two servers is enough, and either may open
+it. A route that works in only one direction is therefore assumed. Each server opens its own gateway connections.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""Finds the hub servers that a leaf node remote may connect to. The behaviour was confirmed on 2.9.10.
+"""Finds the hub servers that a leaf node remote may connect to, and the account and permissions that it gets there.
 
-The leaf node tries its URLs in a random order, unless ``no_randomize`` is set. Once it is connected, it also learns the
-address that each server of the hub's cluster advertises.
+The behaviour was confirmed on 2.9.10. The leaf node tries its URLs in a random order, unless ``no_randomize`` is set.
+Once it is connected, it also learns the address that each server of the hub's cluster advertises.
 
 momlint checks a leaf node at each server that it may use. It checks one server for the whole cluster, which is faster,
 unless one of these holds:
@@ -12,8 +12,6 @@ unless one of these holds:
 - A server may fail, and the servers of a leaf cluster do not all know the same hubs.
 
 ``trace`` and ``view`` then show a whole leaf cluster at the first hub of its first server.
-
-Determines the account and permissions that a hub gives a leaf node remote.
 """
 
 from __future__ import annotations
@@ -67,6 +65,28 @@ def hub_choices(meshes: Meshes, broker: BrokerBuilder, leaf: LeafRemote, first: 
             reason = phrase("shuffled-urls", hubs=listed([peers.names[id_] for id_ in hubs]))
             cause = ChoiceCause(reason, _ADVICE, (broker.file_of(leaf.at), leaf.at.span), is_address=True)
         yield AnyOf(tuple(NodeId(id_, first.key) for id_ in hubs), cause)
+
+
+def log_in(broker: BrokerBuilder, leaf: LeafRemote, hub: BrokerBuilder, meshes: Meshes) -> NatsUser | None:
+    """Return the hub's user for a remote, and add its account to the hub's mesh. Report an unknown account."""
+    server = server_of(hub)
+    user = _jwt_user(broker, leaf, server) if server.operator else _configured_user(broker, leaf, server)
+    if user is not None and user.account == "$G":
+        user = user._replace(account="")
+    if user is None or not (server.operator or user.account in ("", *server.accounts)):
+        message = phrase("hub-account-unknown")
+        broker.incomplete(leaf.at, message, "supply the hub's accounts and the remote's user name")
+        return None
+    if not user.permissions.is_known:
+        message = phrase("leaf-permissions")
+        is_unnamed = server.maps_certificates and leaf.login_at(server) is None
+        help_ = _NAME_CERTIFICATE if is_unnamed else NOT_MODELLED
+        broker.incomplete(leaf.at, message, help_, effect=Effect.FILTER)
+    if server.operator or not user.account:
+        for member in meshes.meshes.around(hub):
+            if all(node.key != user.account for node in member.nodes):
+                member.nodes.append(member.nodes[0]._replace(key=user.account))
+    return user
 
 
 def hub_order(
@@ -159,28 +179,6 @@ def _advertises(broker: BrokerBuilder, kind: str, address: Address) -> bool:
 
 def _has_account(broker: BrokerBuilder, account: str) -> bool:
     return any(node.key == account for node in broker.nodes)
-
-
-def log_in(broker: BrokerBuilder, leaf: LeafRemote, hub: BrokerBuilder, meshes: Meshes) -> NatsUser | None:
-    """Return the hub's user for a remote, and add its account to the hub's mesh. Report an unknown account."""
-    server = server_of(hub)
-    user = _jwt_user(broker, leaf, server) if server.operator else _configured_user(broker, leaf, server)
-    if user is not None and user.account == "$G":
-        user = user._replace(account="")
-    if user is None or not (server.operator or user.account in ("", *server.accounts)):
-        message = phrase("hub-account-unknown")
-        broker.incomplete(leaf.at, message, "supply the hub's accounts and the remote's user name")
-        return None
-    if not user.permissions.is_known:
-        message = phrase("leaf-permissions")
-        is_unnamed = server.maps_certificates and leaf.login_at(server) is None
-        help_ = _NAME_CERTIFICATE if is_unnamed else NOT_MODELLED
-        broker.incomplete(leaf.at, message, help_, effect=Effect.FILTER)
-    if server.operator or not user.account:
-        for member in meshes.meshes.around(hub):
-            if all(node.key != user.account for node in member.nodes):
-                member.nodes.append(member.nodes[0]._replace(key=user.account))
-    return user
 
 
 def _jwt_user(broker: BrokerBuilder, leaf: LeafRemote, hub: NatsServer) -> NatsUser | None:

@@ -1,12 +1,11 @@
-"""States the largest message that each account and each leaf node link takes.
+"""States the limits of NATS accounts and leaf node links: the largest message, and the leaf nodes that a hub admits.
 
 Since 2.11.16 and 2.12.7, a server closes a leaf node connection that sends more than its own ``max_payload``, or than
 that of the account. No version checks the messages from routes and gateways.
 
-Models the limits that a hub sets on leaf nodes: ``min_version``, and ``max_leafnodes: 0`` in an account.
-
-Each limit becomes a named `Feature` of the hub, and each remote needs the features that apply to it. The checks that
-all products share report a connection whose need is not met.
+A hub limits its leaf nodes with ``min_version``, and with ``max_leafnodes: 0`` in an account. Each limit becomes a
+named `Feature` of the hub, and each remote needs the features that apply to it. The checks that all products share
+report a connection whose need is not met.
 """
 
 from __future__ import annotations
@@ -51,6 +50,23 @@ def state_size_limits(linker: Linker, values: dict[str, StatedValues]) -> None:
                 broker.routes[position] = route._replace(size_limit=SizeLimit(sizes[receiver], route.at, _SETTING))
 
 
+def state_admission(linker: Linker) -> None:
+    """Give each hub a feature for each of its limits."""
+    versions = {server_of(broker).version.numbers for broker in linker.brokers}
+    for broker in linker.brokers:
+        root = server_of(broker).settings
+        for account in block_of(root, "accounts").entries:
+            limits = block_of(account.value, "limits") if isinstance(account.value, Map) else Map(account.at)
+            limit = known_text(limits.get("max_leafnodes", "max_leafs"))
+            if limit is not None and limit.text == "0":
+                broker.features[_of_account(account.key)] = Feature(is_offered=False, at=limit.at)
+        if oldest := known_text(listener_block(root, LEAF).get("min_version", "minimum_version")):
+            needed = parse_version(oldest.text, "").numbers
+            for numbers in versions:
+                is_offered = not numbers or numbers >= needed[: len(numbers)]
+                broker.features[_of_version(numbers)] = Feature(is_offered, oldest.at)
+
+
 def checks_leaf_messages(version: Version) -> bool:
     """Return whether a release applies its size limit to the messages from leaf nodes."""
     return version.at_least(2, 12, 7) or (version.at_least(2, 11, 16) and not version.at_least(2, 12))
@@ -83,23 +99,6 @@ def stated_size(entry: ConfigEntry, values: StatedValues) -> int | None:
         return None
     exponent = "kmg".index(match[2].lower()) + 1 if match[2] else 0
     return int(int(match[1]) * (1024 if match[3] else 1000) ** exponent)
-
-
-def state_admission(linker: Linker) -> None:
-    """Give each hub a feature for each of its limits."""
-    versions = {server_of(broker).version.numbers for broker in linker.brokers}
-    for broker in linker.brokers:
-        root = server_of(broker).settings
-        for account in block_of(root, "accounts").entries:
-            limits = block_of(account.value, "limits") if isinstance(account.value, Map) else Map(account.at)
-            limit = known_text(limits.get("max_leafnodes", "max_leafs"))
-            if limit is not None and limit.text == "0":
-                broker.features[_of_account(account.key)] = Feature(is_offered=False, at=limit.at)
-        if oldest := known_text(listener_block(root, LEAF).get("min_version", "minimum_version")):
-            needed = parse_version(oldest.text, "").numbers
-            for numbers in versions:
-                is_offered = not numbers or numbers >= needed[: len(numbers)]
-                broker.features[_of_version(numbers)] = Feature(is_offered, oldest.at)
 
 
 def admission_needs(broker: BrokerBuilder, leaf: LeafRemote, hub: BrokerBuilder) -> Iterator[FeatureNeed]:

@@ -1,8 +1,8 @@
-"""Reports leaf node cycles and conflicting cluster names.
+"""Reports the NATS servers that cannot connect as configured, or cannot stay connected.
 
-Reports servers that cannot stay connected because they have the same ``server_name``.
-
-Reports the containers whose routes reach no other server, and to which no other server has a route.
+- Leaf node connections form a cycle, or their cluster names conflict.
+- Two servers have the same ``server_name``.
+- The routes of a container reach no other server, and no other server has a route to it.
 """
 
 from __future__ import annotations

@@ -1,9 +1,8 @@
-"""Links NATS leaf nodes to their hubs, and reports leaf node loops. The behaviour was confirmed on 2.9.10.
+"""Links NATS servers: joins leaf nodes to their hubs, and reports leaf node loops. Confirmed on 2.9.10.
 
 A remote serves only the server that declares it, so every server of a leaf cluster needs one. A hub never sends a
 message back to the cluster that it came from. A remote is therefore in the split-horizon group of the leaf's mesh, and
-has that mesh as its `Dialling.origin`.
-With ``hub: true``, the server that accepts the connection is the leaf node.
+has that mesh as its `Dialling.origin`. With ``hub: true``, the server that accepts the connection is the leaf node.
 
 ``deny_imports`` and the ``subscribe.deny`` of the hub's user block subjects from the hub. Once a client of the leaf
 subscribes to a wildcard that covers one of the denied subjects, the server blocks all of them in both directions.
@@ -12,10 +11,9 @@ Releases 2.14.10 and 2.15.3 correct that, in ``loadMsgDenyFilterIfNeeded``.
 Before 2.10.23, a hub server tells its cluster only about the first subscription to a subject. If that one comes from a
 leaf cluster, the other hub servers do not ask this cluster for the subject, although it has subscribers elsewhere.
 
-Records the hop facts of linked servers: their listeners, connections and limits.
-
-The checks use them to decide whether one server can connect and send to another. They are recorded last, because only
-linking shows how a server is deployed.
+`state_hop_facts` records the listeners, connections and limits of the linked servers. The checks use them to decide
+whether one server can connect and send to another. They are recorded last, because only linking shows how a server is
+deployed.
 """
 
 from __future__ import annotations

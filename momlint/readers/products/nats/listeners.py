@@ -1,8 +1,6 @@
 """States what each listener of a server serves, whether it uses TLS, and who may log in there.
 
-Lists who may log in at each listener of a server.
-
-The rules follow ``server/auth.go`` of 2.9.10 to 2.15.
+The rules for logins follow ``server/auth.go`` of 2.9.10 to 2.15.
 """
 
 from __future__ import annotations
@@ -44,11 +42,6 @@ _USER: Final = ("user", "username")
 _PASSWORD: Final = ("pass", "password")
 
 
-def listener_block(root: Map, kind: str) -> Map:
-    """Return the block that configures a kind of listener."""
-    return root if kind == "client" else block_of(root, *_BLOCKS.get(kind, (kind,)))
-
-
 def describe_listeners(broker: BrokerBuilder, values: StatedValues) -> None:
     """Add the hop facts to the listeners that the reader found."""
     server = server_of(broker)
@@ -57,6 +50,11 @@ def describe_listeners(broker: BrokerBuilder, values: StatedValues) -> None:
         _described(listener, name.partition(" ")[0], server, values, lists)
         for name, listener in server.listeners.items()
     ]
+
+
+def listener_block(root: Map, kind: str) -> Map:
+    """Return the block that configures a kind of listener."""
+    return root if kind == "client" else block_of(root, *_BLOCKS.get(kind, (kind,)))
 
 
 def unlinked_listeners(broker: Broker) -> list[Listener]:

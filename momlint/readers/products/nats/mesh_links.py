@@ -1,12 +1,12 @@
-"""Indexes the links in the split-horizon group of each mesh: its routes, its gateways and its uplinks.
+"""Indexes the links in the split-horizon group of each mesh, and applies the permissions of its routes.
 
-An uplink is a leaf node connection from a server of the mesh to a hub. A message crosses only one link of a group.
-`leaf_transit` and `mesh_imports` add a direct link for each longer sequence that the servers allow.
+The links are the routes, gateways and uplinks of the mesh. An uplink is a leaf node connection from a server of the
+mesh to a hub. A message crosses only one link of a group. `leaf_transit` and `mesh_imports` add a direct link for each
+longer sequence that the servers allow.
 
-Applies the ``permissions`` of clusters to the links of their routes.
-
-The server applies them to subscriptions, and only ``export.deny`` also to messages. A wildcard subscription therefore
-bypasses a narrower ``import.deny``, and receives nothing under a narrower ``allow``.
+`restrict_routes` applies the ``permissions`` of clusters. The server applies them to subscriptions, and only
+``export.deny`` also to messages. A wildcard subscription therefore bypasses a narrower ``import.deny``, and receives
+nothing under a narrower ``allow``.
 """
 
 from __future__ import annotations
@@ -29,31 +29,6 @@ from momlint.readers.products.settings import NOT_MODELLED
 from momlint.source.gaps import Effect
 
 LinkKind: TypeAlias = Literal["route", "gateway", "uplink"]
-
-
-class MeshLink(NamedTuple):
-    """One direction of a connection. `owner` is the server that declares it."""
-
-    owner: BrokerBuilder
-    route: Route
-    kind: LinkKind
-
-    @property
-    def source(self) -> NodeId | None:
-        """Return the account that messages leave, or None if it is at an external server."""
-        return node_at(self.owner, self.route.source)
-
-    @property
-    def target(self) -> NodeId | None:
-        """Return the account that messages reach, or None if it is at an external server."""
-        return node_at(self.owner, self.route.target)
-
-    def end_for(self, server: BrokerBuilder, end: End) -> End | None:
-        """Return one of the link's ends for a route of `server`. Only the owner can name an external end."""
-        node = node_at(self.owner, end)
-        if node is None:
-            return end if server is self.owner else None
-        return end._replace(broker=node.broker, addresses=end.addresses if server is self.owner else ())
 
 
 class MeshLinks:
@@ -81,39 +56,6 @@ class MeshLinks:
         if node is None:
             return []
         return [link for link in self.leaving.get(node, ()) if link.kind == kind]
-
-
-def node_at(owner: BrokerBuilder, end: End) -> NodeId | None:
-    """Return the account at one end of a server's route, or None if the end is external."""
-    return None if end.addresses and not end.broker else NodeId(end.broker or owner.id, end.key)
-
-
-def name_sole_wires(brokers: Sequence[BrokerBuilder]) -> None:
-    """Give the only wire of a split-horizon group the name of that group, under which it appears in reports."""
-    wires: dict[str | None, set[str | None]] = defaultdict(set)
-    for broker in brokers:
-        for route in broker.routes:
-            if route.global_connection:
-                wires[route.connection].add(route.wiring.wire)
-    needed = {need.wire for broker in brokers for route in broker.routes for need in route.wiring.needs}
-    for broker in brokers:
-        for position, route in enumerate(broker.routes):
-            if route.wiring.wire and route.wiring.wire not in needed and len(wires[route.connection]) == 1:
-                broker.routes[position] = route._replace(wiring=route.wiring._replace(wire=None))
-
-
-def wiring_through(own: Route, *others: Route) -> Wiring:
-    """Return the facts of a link that stands for a path. It belongs to the wire of `own`, and needs all others."""
-    wires = (route.wiring.wire for route in (own, *others) if route.wiring.wire)
-    needs = (*map(WireNeed, wires), *(need for route in (own, *others) for need in route.wiring.needs))
-    return Wiring(own.wiring.noun, own.wiring.wire, tuple(dict.fromkeys(needs)))
-
-
-def passing_both(first: Sequence[Filter], second: Sequence[Filter], at: At) -> tuple[Filter, ...]:
-    """Return the filters of a link that stands for two others. The result is empty if nothing passes both."""
-    # The final entry leaves MOM805 for an unused filter to the filter's own link.
-    filters = reachable([*chain(first, second, at), Filter(">", "", "", at, denied=True)])
-    return tuple(filters) if any(not entry.denied for entry in filters) else ()
 
 
 def restrict_routes(meshes: Meshes) -> None:
@@ -158,6 +100,64 @@ def restrict_routes(meshes: Meshes) -> None:
         sender, receiver = (local, remote) if route.outward else (remote, local)
         imported = receiver.publish if filters else receiver.publish._replace(deny=())
         handle.set_filters(sender.subscribe.both(imported).moved(restricted.get(broker.id, route.at)).filters(route.at))
+
+
+class MeshLink(NamedTuple):
+    """One direction of a connection. `owner` is the server that declares it."""
+
+    owner: BrokerBuilder
+    route: Route
+    kind: LinkKind
+
+    @property
+    def source(self) -> NodeId | None:
+        """Return the account that messages leave, or None if it is at an external server."""
+        return node_at(self.owner, self.route.source)
+
+    @property
+    def target(self) -> NodeId | None:
+        """Return the account that messages reach, or None if it is at an external server."""
+        return node_at(self.owner, self.route.target)
+
+    def end_for(self, server: BrokerBuilder, end: End) -> End | None:
+        """Return one of the link's ends for a route of `server`. Only the owner can name an external end."""
+        node = node_at(self.owner, end)
+        if node is None:
+            return end if server is self.owner else None
+        return end._replace(broker=node.broker, addresses=end.addresses if server is self.owner else ())
+
+
+def node_at(owner: BrokerBuilder, end: End) -> NodeId | None:
+    """Return the account at one end of a server's route, or None if the end is external."""
+    return None if end.addresses and not end.broker else NodeId(end.broker or owner.id, end.key)
+
+
+def name_sole_wires(brokers: Sequence[BrokerBuilder]) -> None:
+    """Give the only wire of a split-horizon group the name of that group, under which it appears in reports."""
+    wires: dict[str | None, set[str | None]] = defaultdict(set)
+    for broker in brokers:
+        for route in broker.routes:
+            if route.global_connection:
+                wires[route.connection].add(route.wiring.wire)
+    needed = {need.wire for broker in brokers for route in broker.routes for need in route.wiring.needs}
+    for broker in brokers:
+        for position, route in enumerate(broker.routes):
+            if route.wiring.wire and route.wiring.wire not in needed and len(wires[route.connection]) == 1:
+                broker.routes[position] = route._replace(wiring=route.wiring._replace(wire=None))
+
+
+def wiring_through(own: Route, *others: Route) -> Wiring:
+    """Return the facts of a link that stands for a path. It belongs to the wire of `own`, and needs all others."""
+    wires = (route.wiring.wire for route in (own, *others) if route.wiring.wire)
+    needs = (*map(WireNeed, wires), *(need for route in (own, *others) for need in route.wiring.needs))
+    return Wiring(own.wiring.noun, own.wiring.wire, tuple(dict.fromkeys(needs)))
+
+
+def passing_both(first: Sequence[Filter], second: Sequence[Filter], at: At) -> tuple[Filter, ...]:
+    """Return the filters of a link that stands for two others. The result is empty if nothing passes both."""
+    # The final entry leaves MOM805 for an unused filter to the filter's own link.
+    filters = reachable([*chain(first, second, at), Filter(">", "", "", at, denied=True)])
+    return tuple(filters) if any(not entry.denied for entry in filters) else ()
 
 
 def _is_exact(broker: BrokerBuilder, filters: Sequence[str]) -> bool:

@@ -8,8 +8,7 @@ Each route fails alone. The gateway connections between two clusters fail togeth
 A server without a ``gateway`` block sends nothing to other clusters. It still gets their messages, because a server
 passes a message from a gateway on to its routes.
 
-Finds the servers of a cluster that may never join, because their routes name an address that several share.
-
+`separable` finds the servers of a cluster that may never join, because their routes name an address that several share.
 A server dials one of the addresses behind a name, and stays connected to it. A server introduces only the servers that
 it is connected with. Consider a division of the cluster into two sides. The sides can stay apart if each route has a
 server to reach on its own side.
@@ -42,48 +41,6 @@ _ADD_GATEWAY: Final = "give this server a `gateway` block, like the other server
 
 #: The search tries this many sides, smallest first. Replicas are alike, so a small side shows each of their splits.
 _MAX_SIDES = 6_000
-
-
-class _Groups:
-    """Disjoint sets of servers. `of` maps each server's id to the smallest id in its set."""
-
-    def __init__(self, files: Sequence[BrokerBuilder]) -> None:
-        self.of = {broker.id: broker.id for broker in files}
-        self._order = {broker.id: number for number, broker in enumerate(files)}
-        self._members = {broker.id: [broker] for broker in files}
-
-    def join(self, server_id: str, other: str) -> None:
-        first, second = sorted((self.of[server_id], self.of[other]))
-        if first != second:
-            moved = self._members.pop(second)
-            self.of.update((broker.id, first) for broker in moved)
-            self._members[first] = sorted(self._members[first] + moved, key=lambda broker: self._order[broker.id])
-
-    def around(self, broker: BrokerBuilder) -> list[BrokerBuilder]:
-        """Return the servers in the same set as `broker`, including itself, in the order of the files."""
-        return self._members[self.of[broker.id]]
-
-
-class RouteHandle(NamedTuple):
-    """Refers to a route by its position in the routes of the server `owner`. Later steps narrow its filters."""
-
-    owner: BrokerBuilder
-    position: int
-
-    @classmethod
-    def add(cls, owner: BrokerBuilder, route: Route) -> RouteHandle:
-        """Add a route to a server."""
-        owner.routes.append(route)
-        return cls(owner, len(owner.routes) - 1)
-
-    @property
-    def route(self) -> Route:
-        """Return the route as it is now."""
-        return self.owner.routes[self.position]
-
-    def set_filters(self, filters: Iterable[Filter]) -> None:
-        """Replace the route's filters."""
-        self.owner.routes[self.position] = self.route._replace(filters=tuple(filters))
 
 
 class Meshes:
@@ -359,6 +316,48 @@ class Meshes:
         servers = self.meshes.around(broker)
         clusters = {self.clusters.of[server.id] for server in servers}
         return any(map(self._has_external_route, servers)) or len(clusters) < len(servers)
+
+
+class _Groups:
+    """Disjoint sets of servers. `of` maps each server's id to the smallest id in its set."""
+
+    def __init__(self, files: Sequence[BrokerBuilder]) -> None:
+        self.of = {broker.id: broker.id for broker in files}
+        self._order = {broker.id: number for number, broker in enumerate(files)}
+        self._members = {broker.id: [broker] for broker in files}
+
+    def join(self, server_id: str, other: str) -> None:
+        first, second = sorted((self.of[server_id], self.of[other]))
+        if first != second:
+            moved = self._members.pop(second)
+            self.of.update((broker.id, first) for broker in moved)
+            self._members[first] = sorted(self._members[first] + moved, key=lambda broker: self._order[broker.id])
+
+    def around(self, broker: BrokerBuilder) -> list[BrokerBuilder]:
+        """Return the servers in the same set as `broker`, including itself, in the order of the files."""
+        return self._members[self.of[broker.id]]
+
+
+class RouteHandle(NamedTuple):
+    """Refers to a route by its position in the routes of the server `owner`. Later steps narrow its filters."""
+
+    owner: BrokerBuilder
+    position: int
+
+    @classmethod
+    def add(cls, owner: BrokerBuilder, route: Route) -> RouteHandle:
+        """Add a route to a server."""
+        owner.routes.append(route)
+        return cls(owner, len(owner.routes) - 1)
+
+    @property
+    def route(self) -> Route:
+        """Return the route as it is now."""
+        return self.owner.routes[self.position]
+
+    def set_filters(self, filters: Iterable[Filter]) -> None:
+        """Replace the route's filters."""
+        self.owner.routes[self.position] = self.route._replace(filters=tuple(filters))
 
 
 def _rename_help(expected: str, actual: str, servers: Sequence[BrokerBuilder | None]) -> str:

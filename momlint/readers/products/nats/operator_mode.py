@@ -1,13 +1,10 @@
-"""Reads the accounts of a server that trusts an operator.
+"""Reads the accounts of a server that trusts an operator, from their JWTs.
 
-Finds the JWTs that a repository holds in a resolver's directory and in the operator's nsc store.
+`JwtFiles` finds the JWTs that a repository holds in a resolver's directory and in the operator's nsc store. A store has
+the layout ``OPERATOR/OPERATOR.jwt``, ``OPERATOR/accounts/NAME/NAME.jwt`` and ``OPERATOR/accounts/NAME/users/USER.jwt``.
 
-A store has the layout ``OPERATOR/OPERATOR.jwt``, ``OPERATOR/accounts/NAME/NAME.jwt`` and
-``OPERATOR/accounts/NAME/users/USER.jwt``.
-
-Translates the JWTs of operator mode into the equivalent settings. Signatures and expiry are not checked.
-
-A credentials file also holds a private key. Only the account and permissions from its JWT are kept.
+Each JWT is translated into the equivalent settings. Signatures and expiry are not checked. A credentials file also
+holds a private key. Only the account and permissions from its JWT are kept.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
 """Reads the listeners, routes, gateways and leaf node remotes of a nats-server.
 
-The configurations that are reported as refused were tried on nats-server 2.9.10.
-
-Reads how a server declares accounts and authenticates leaf nodes: in its configuration, or through an operator.
+`read_authorization` reads how the server declares accounts and authenticates leaf nodes: in its configuration, or
+through an operator. The configurations that are reported as refused were tried on nats-server 2.9.10.
 """
 
 from __future__ import annotations

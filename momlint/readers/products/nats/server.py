@@ -1,6 +1,6 @@
 """The settings of one nats-server that are needed to link it to other servers.
 
-What a packaging tells the reader about a server, besides its files.
+`WholeConfiguration` is what a packaging tells the reader about a server, besides its files.
 """
 
 from __future__ import annotations

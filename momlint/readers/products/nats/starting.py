@@ -1,10 +1,9 @@
-"""States what the container of a server needs before the server starts: files, folders and environment variables.
+"""States what decides whether the nats-server in a container starts.
 
-States the combinations of settings and flags with which a container's server exits (confirmed on 2.9.10).
-
-A standalone file is not checked, because flags may complete it.
-
-States the settings of a container's server that momlint does not validate. Each may keep it from starting.
+- `state_prerequisites` states the files, folders and environment variables that it needs.
+- `command_faults` and `setting_faults` state the combinations of flags and settings with which it exits (confirmed on
+  2.9.10). A standalone file is not checked, because flags may complete it.
+- `setting_assumptions` states the settings that momlint does not validate. Each may keep the server from starting.
 """
 
 from __future__ import annotations
@@ -117,6 +116,44 @@ def state_prerequisites(startup: Startup, container: Container, outside: Referen
     broker.prerequisites += setting_assumptions(server.settings)
 
 
+def command_faults(broker: BrokerBuilder, arguments: Sequence[Sourced]) -> Iterator[Prerequisite]:
+    """Yield the first argument that the server does not understand. No finding quotes it, as it may be a password."""
+    words = iter(arguments)
+    for word in words:
+        if unknown_names(word.value.partition("=")[0]) or word.value == "--":
+            return
+        name, equals, value = word.value.removeprefix("-").removeprefix("-").partition("=")
+        if not word.value.startswith("-"):
+            yield _fault(broker.at(word), phrase("stray-argument"), "remove it; a switch such as `-js` takes no value")
+            return
+        if not (_SWITCHES.fullmatch(name) or _VALUE_FLAGS.fullmatch(name)):
+            yield _fault(broker.at(word), phrase("unknown-server-flag"), "correct it, or use a configuration file")
+            return
+        if _VALUE_FLAGS.fullmatch(name) and not equals:
+            value = next(words, word._replace(value="")).value
+        if _NUMBER_FLAGS.fullmatch(name) and not re.fullmatch(r"[-+]?[0-9][0-9_]*|0[xob]\w+|.*[${%<].*", value):
+            yield _fault(broker.at(word), phrase("invalid-flag-value", flag=f"-{name}"), "write a whole number")
+        elif name in ("cluster", "cluster_listen") and re.fullmatch(r"[0-9.]*:[0-9]+|[0-9]+", value):
+            yield _fault(broker.at(word), phrase("invalid-flag-value", flag=f"-{name}"), "write `nats://HOST:PORT`")
+
+
+def setting_faults(broker: BrokerBuilder, values: StatedValues) -> Iterator[Prerequisite]:
+    """Yield the faults of a server whose settings are all known, and the addresses that it may be unable to bind."""
+    server = server_of(broker)
+    ports = list(_ports(server))
+    for port in ports:
+        if port.host not in ANY_HOST and not is_loopback(port.host):
+            yield Prerequisite(port.at, f"the container has the address of its {port.kind} port", None)
+    for first, second in combinations(ports, 2):
+        if first.number == second.number and (first.host == second.host or {first.host, second.host} & ANY_HOST):
+            reason = phrase("listeners-share-port", kind=first.kind, other_kind=second.kind, port=first.number)
+            yield _fault(second.at, reason, "give each listener its own port")
+    yield from _tls_faults(server)
+    yield from _gateway_faults(server)
+    yield from _jetstream_faults(server)
+    yield from _limit_faults(server.settings, values)
+
+
 def variable_prerequisites(
     startup: Startup, container: Container, outside: References, context: ReaderContext
 ) -> Iterator[Prerequisite]:
@@ -170,44 +207,6 @@ class _Port(NamedTuple):
     number: int
     host: str
     at: At
-
-
-def command_faults(broker: BrokerBuilder, arguments: Sequence[Sourced]) -> Iterator[Prerequisite]:
-    """Yield the first argument that the server does not understand. No finding quotes it, as it may be a password."""
-    words = iter(arguments)
-    for word in words:
-        if unknown_names(word.value.partition("=")[0]) or word.value == "--":
-            return
-        name, equals, value = word.value.removeprefix("-").removeprefix("-").partition("=")
-        if not word.value.startswith("-"):
-            yield _fault(broker.at(word), phrase("stray-argument"), "remove it; a switch such as `-js` takes no value")
-            return
-        if not (_SWITCHES.fullmatch(name) or _VALUE_FLAGS.fullmatch(name)):
-            yield _fault(broker.at(word), phrase("unknown-server-flag"), "correct it, or use a configuration file")
-            return
-        if _VALUE_FLAGS.fullmatch(name) and not equals:
-            value = next(words, word._replace(value="")).value
-        if _NUMBER_FLAGS.fullmatch(name) and not re.fullmatch(r"[-+]?[0-9][0-9_]*|0[xob]\w+|.*[${%<].*", value):
-            yield _fault(broker.at(word), phrase("invalid-flag-value", flag=f"-{name}"), "write a whole number")
-        elif name in ("cluster", "cluster_listen") and re.fullmatch(r"[0-9.]*:[0-9]+|[0-9]+", value):
-            yield _fault(broker.at(word), phrase("invalid-flag-value", flag=f"-{name}"), "write `nats://HOST:PORT`")
-
-
-def setting_faults(broker: BrokerBuilder, values: StatedValues) -> Iterator[Prerequisite]:
-    """Yield the faults of a server whose settings are all known, and the addresses that it may be unable to bind."""
-    server = server_of(broker)
-    ports = list(_ports(server))
-    for port in ports:
-        if port.host not in ANY_HOST and not is_loopback(port.host):
-            yield Prerequisite(port.at, f"the container has the address of its {port.kind} port", None)
-    for first, second in combinations(ports, 2):
-        if first.number == second.number and (first.host == second.host or {first.host, second.host} & ANY_HOST):
-            reason = phrase("listeners-share-port", kind=first.kind, other_kind=second.kind, port=first.number)
-            yield _fault(second.at, reason, "give each listener its own port")
-    yield from _tls_faults(server)
-    yield from _gateway_faults(server)
-    yield from _jetstream_faults(server)
-    yield from _limit_faults(server.settings, values)
 
 
 def _fault(at: At, why: str, advice: str) -> Prerequisite:

@@ -1,10 +1,8 @@
-"""Parses nats-server's configuration format, with includes and variables.
+"""Parses nats-server's configuration format, with includes and variables, and looks up values in the result.
 
 An entry is ``key value``, ``key: value`` or ``key = value``. Commas or line breaks separate the entries of maps and
 lists. ``#`` and ``//`` start comments. ``(`` starts a block string, which ends with ``)`` on its own line. ``$NAME``
 refers to the key NAME in the nearest enclosing map, or else to an environment variable.
-
-Looks up values in a parsed nats-server configuration.
 """
 
 from __future__ import annotations
@@ -48,14 +46,6 @@ _ESCAPES: Final = {"t": "\t", "n": "\n", "r": "\r", '"': '"', "\\": "\\"}
 _VARIABLE: Final = re.compile(r"\$[A-Za-z_][\w-]*")
 
 
-@dataclass(slots=True)
-class References:
-    """What a file refers to outside itself: the paths that it could not include, and environment variables."""
-
-    unread: list[Token] = field(default_factory=list)
-    variables: list[Token] = field(default_factory=list)
-
-
 def read_conf(
     broker: BrokerBuilder, context: ReaderContext | None, outside: References | None = None
 ) -> tuple[Map, set[str]]:
@@ -70,6 +60,14 @@ def read_conf(
     used: set[str] = set()
     _replace_variables(root, [], used, context.variables if context else {}, outside)
     return root, used
+
+
+@dataclass(slots=True)
+class References:
+    """What a file refers to outside itself: the paths that it could not include, and environment variables."""
+
+    unread: list[Token] = field(default_factory=list)
+    variables: list[Token] = field(default_factory=list)
 
 
 class _Parser(Parser):

@@ -1,10 +1,8 @@
 """Reports the settings that ``nats-server -t`` refuses (MOM813), and those that momlint does not model (MOM816).
 
-Matches the values of nats-server's format with the types in ``catalogues/nats.json``.
-
-The catalogue names a setting ``SECTION.KEY``. The type ``{name}`` is a map with the settings of that section, and
-``[name]`` is a list of that type. The pattern of any other type sees a string in double quotes, even if the file has
-none, because the server distinguishes ``1`` from ``"1"``.
+Values are matched with the types in ``catalogues/nats.json``. The catalogue names a setting ``SECTION.KEY``. The type
+``{name}`` is a map with the settings of that section, and ``[name]`` is a list of that type. The pattern of any other
+type sees a string in double quotes, even if the file has none, because the server distinguishes ``1`` from ``"1"``.
 """
 
 from __future__ import annotations
@@ -46,11 +44,6 @@ EXCLUSIVE: Final = {
 }
 
 
-def assumed(version: Version) -> str:
-    """Return the clause that names the version on which a finding depends."""
-    return version.assumed("nats-server", support_of("nats").current)
-
-
 def validate(broker: BrokerBuilder, root: Map, used: set[str], version: Version, *, is_whole: bool) -> None:
     """Check a parsed file. Unless it `is_whole`, an unknown key may be a variable for another file."""
     # NATS Streaming embeds a server that accepts unknown settings.
@@ -58,6 +51,11 @@ def validate(broker: BrokerBuilder, root: Map, used: set[str], version: Version,
     # So does version 1, which was called gnatsd.
     is_strict &= version.at_least(2) if version.numbers else not broker.file.endswith("gnatsd.conf")
     _Validator(broker, root, used, version, is_strict=is_strict).section(root, "server")
+
+
+def assumed(version: Version) -> str:
+    """Return the clause that names the version on which a finding depends."""
+    return version.assumed("nats-server", support_of("nats").current)
 
 
 class _Validator:

@@ -1,11 +1,9 @@
 """Describes each NATS cluster with its servers as members and its streams as stores.
 
+`holders_of` finds the servers that may hold the copies of a stream. Its rules follow ``selectPeerGroup`` in the server.
+
 The meta group is not among the stores. Without it, clients can create no stream or consumer, but streams still store
 messages, elect leaders and copy from each other (confirmed on 2.9.10 and 2.15.1).
-
-Describes a stream as a store.
-
-Finds the servers that may hold the copies of a stream. The rules follow ``selectPeerGroup`` in the server.
 """
 
 from __future__ import annotations

@@ -1,13 +1,12 @@
-"""Adds the nodes and routes of the subscribers that `consumers` finds, and records the facts of each stream.
-
-A stream sends its messages to a source or consumer on a *delivery subject*. Any client that this subject reaches can
-subscribe to it, whatever the permissions say about the messages' own subjects.
-
-Finds the streams that the subscribers of a design read, and what may stop them.
+"""Finds the streams that the subscribers of a design read and what may stop them, and adds their nodes and routes.
 
 Such subscribers name only their broker. They get a publisher's messages from the nearest stream on the way from the
 stream that stores them first, its *origin*. For example, subscribers at a hub read its sources of the depots' streams.
 Where no source lies on the way, they read the origin itself, which needs permissions on each leaf node connection.
+
+A stream sends its messages to a source or consumer on a *delivery subject*. Any client that this subject reaches can
+subscribe to it, whatever the permissions say about the messages' own subjects. `StreamReaders` therefore also records
+the facts of each stream.
 """
 
 from __future__ import annotations
@@ -38,19 +37,6 @@ NOT_EDITED: Final = "is part of a JetStream stream, which momlint does not edit"
 #: The reply subjects that client libraries generate by default.
 DEFAULT_INBOX: Final = "_INBOX.*.*"
 _FAR: Final = 1_000_000
-
-
-def stopped(route: Route, reason: str, obstacle: Obstacle | None) -> Route:
-    """Return the route of a source or consumer that carries nothing, and that blames the setting."""
-    if obstacle is None:
-        return route._replace(filters=(), selector=LinkSelector(reason, "correct the source", None))
-    return route._replace(filters=(), selector=LinkSelector(reason, obstacle.advice, obstacle.location))
-
-
-def _as_written(source: StreamSource) -> CopiedStream:
-    subject = source.filter.value if source.filter else ">"
-    location, api = (source.filter or source.name).location, source.api.value if source.api else ""
-    return CopiedStream(source.name.value, (subject,), location, delivery_of(source), api=api)
 
 
 class StreamReaders:
@@ -193,39 +179,6 @@ class StreamReaders:
 
     def _name(self, placed: PlacedStream) -> str:
         return self._linker.peers.name(placed.broker.id, placed.key)
-
-
-class Refusal(NamedTuple):
-    """Why a client cannot use a stream. `reason` is a clause."""
-
-    reason: str
-    obstacle: Obstacle
-
-
-class Reading(NamedTuple):
-    """A stream from which subscribers get a `subject`, the reply subject of its deliveries, and what stops them."""
-
-    placed: PlacedStream
-    subject: str
-    inbox: str
-    refusal: Refusal | None
-
-
-class Copy(NamedTuple):
-    """A stream that copies some `subjects` from another, through its `source`."""
-
-    placed: PlacedStream
-    subjects: Sequence[str]
-    source: StreamSource
-    origin: Origin
-
-
-class _Option(NamedTuple):
-    """A stream that holds the messages of `origin`. A lower `rank` is nearer to the subscribers."""
-
-    rank: tuple[int, ...]
-    reading: Reading
-    origin: PlacedStream
 
 
 class StreamClients:
@@ -392,6 +345,52 @@ class StreamClients:
                 return None
             refusals.append(Refusal(phrase("publisher-inbox-blocked", stream=origin.name), obstacle))
         return next(iter(refusals), None)
+
+
+def stopped(route: Route, reason: str, obstacle: Obstacle | None) -> Route:
+    """Return the route of a source or consumer that carries nothing, and that blames the setting."""
+    if obstacle is None:
+        return route._replace(filters=(), selector=LinkSelector(reason, "correct the source", None))
+    return route._replace(filters=(), selector=LinkSelector(reason, obstacle.advice, obstacle.location))
+
+
+def _as_written(source: StreamSource) -> CopiedStream:
+    subject = source.filter.value if source.filter else ">"
+    location, api = (source.filter or source.name).location, source.api.value if source.api else ""
+    return CopiedStream(source.name.value, (subject,), location, delivery_of(source), api=api)
+
+
+class Refusal(NamedTuple):
+    """Why a client cannot use a stream. `reason` is a clause."""
+
+    reason: str
+    obstacle: Obstacle
+
+
+class Reading(NamedTuple):
+    """A stream from which subscribers get a `subject`, the reply subject of its deliveries, and what stops them."""
+
+    placed: PlacedStream
+    subject: str
+    inbox: str
+    refusal: Refusal | None
+
+
+class Copy(NamedTuple):
+    """A stream that copies some `subjects` from another, through its `source`."""
+
+    placed: PlacedStream
+    subjects: Sequence[str]
+    source: StreamSource
+    origin: Origin
+
+
+class _Option(NamedTuple):
+    """A stream that holds the messages of `origin`. A lower `rank` is nearer to the subscribers."""
+
+    rank: tuple[int, ...]
+    reading: Reading
+    origin: PlacedStream
 
 
 def inbox_between(passages: Passages, start: NodeId, client: NodeId) -> tuple[str, Obstacle | None]:

@@ -1,6 +1,6 @@
 """Reads how many messages a stream keeps, and for how long. Zero and -1 mean no limit, which is also the default.
 
-Reads the counts, sizes and durations of streams and their limits. Each function returns None for unknown text.
+`count_of`, `bytes_of` and `seconds_of` parse one quantity. Each returns None for unknown text.
 """
 
 from __future__ import annotations

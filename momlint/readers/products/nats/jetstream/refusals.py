@@ -1,10 +1,11 @@
-"""Finds the streams that a server refuses to create. The conditions follow ``checkStreamCfg`` in its source.
+"""Finds the streams that are never created.
 
-Finds the streams that need more than their servers provide: JetStream, replicas, storage or access.
+- The server refuses the stream's configuration. The conditions follow ``checkStreamCfg`` in its source.
+- The stream needs more than its servers provide: JetStream, replicas, storage or access.
+- The command that creates it cannot connect to any of its servers.
 
-Indexes the streams that an account has accepted, so that a new stream is not compared with each of them.
-
-Reports a command that cannot connect to any of its servers to create a stream.
+`AcceptedStreams` indexes the streams that an account has accepted, so that a new stream is not compared with each of
+them.
 """
 
 from __future__ import annotations
@@ -67,6 +68,42 @@ def is_refused(placed: PlacedStream, earlier: AcceptedStreams, homes: Homes) -> 
     help_ = "give each subject to one stream, and let the other stream copy it with a source"
     placed.report("MOM813", subject, message, help_, taken)
     return True
+
+
+def shortages(placed: PlacedStream, earlier: AcceptedStreams, homes: Homes) -> Iterator[Refusal]:
+    """Yield what the servers certainly lack for a stream. The `earlier` streams of its account exist."""
+    stream, servers = placed.stream, homes.servers_with(placed.broker)
+    if stream.doubts or servers is None:
+        return
+    yield from _permission(placed)
+    if placed.account is None:
+        if _is_isolated(server_of(placed.broker)) and not server_of(placed.broker).has_jetstream:
+            yield stream.name, phrase("server-without-jetstream"), "add `jetstream {}`, or start the server with `-js`"
+        return
+    yield from _replicas(stream, servers, homes)
+    account = placed.account.key
+    if not any(_has_jetstream(server_of(broker), account) for broker in servers):
+        if not homes.forwards_api(placed.account):
+            reason = phrase("account-without-jetstream", account=account)
+            yield stream.name, reason, f"add `jetstream: enabled` to account `{account}`"
+        return
+    # Each server has its own copy of the limits, and any of them may hold the stream.
+    refusals = [[*_limits(stream, earlier, server_of(broker), account)] for broker in servers]
+    if all(refusals):
+        yield from refusals[0]
+
+
+def report_refused_commands(meshes: Meshes) -> None:
+    """Report the first refused command at each server. A script without a certificate is one mistake at all of them."""
+    without_certificate = set()
+    for broker in meshes.brokers:
+        for command, stream, (why, help_) in _refused_commands(broker, meshes):
+            if reason_of(why) == "stream-needs-certificate":
+                if command.source.file in without_certificate:
+                    continue
+                without_certificate.add(command.source.file)
+            message = phrase("stream-refused", stream=stream.name.value, why=why)
+            broker.report("MOM813", broker.at(command.sourced()), message, help_)
 
 
 def republishing(stream: Stream, version: Version) -> Transform | None:
@@ -175,29 +212,6 @@ def _source(stream: Stream, source: StreamSource, version: Version) -> Iterator[
         if conflicts(wide.value, narrow.value):
             reason = phrase("stream-subjects-overlap", subject=narrow.value, other=wide.value)
             yield narrow, reason, "select each subject in one transform only"
-
-
-def shortages(placed: PlacedStream, earlier: AcceptedStreams, homes: Homes) -> Iterator[Refusal]:
-    """Yield what the servers certainly lack for a stream. The `earlier` streams of its account exist."""
-    stream, servers = placed.stream, homes.servers_with(placed.broker)
-    if stream.doubts or servers is None:
-        return
-    yield from _permission(placed)
-    if placed.account is None:
-        if _is_isolated(server_of(placed.broker)) and not server_of(placed.broker).has_jetstream:
-            yield stream.name, phrase("server-without-jetstream"), "add `jetstream {}`, or start the server with `-js`"
-        return
-    yield from _replicas(stream, servers, homes)
-    account = placed.account.key
-    if not any(_has_jetstream(server_of(broker), account) for broker in servers):
-        if not homes.forwards_api(placed.account):
-            reason = phrase("account-without-jetstream", account=account)
-            yield stream.name, reason, f"add `jetstream: enabled` to account `{account}`"
-        return
-    # Each server has its own copy of the limits, and any of them may hold the stream.
-    refusals = [[*_limits(stream, earlier, server_of(broker), account)] for broker in servers]
-    if all(refusals):
-        yield from refusals[0]
 
 
 def _is_isolated(server: NatsServer) -> bool:
@@ -321,19 +335,6 @@ def storage_of(stream: Stream) -> str:
 def reserved_bytes(stream: Stream) -> int:
     """Return the least number of bytes that a stream reserves."""
     return (bytes_of(stream.max_bytes.value, 1000) or 0) if stream.max_bytes else 0
-
-
-def report_refused_commands(meshes: Meshes) -> None:
-    """Report the first refused command at each server. A script without a certificate is one mistake at all of them."""
-    without_certificate = set()
-    for broker in meshes.brokers:
-        for command, stream, (why, help_) in _refused_commands(broker, meshes):
-            if reason_of(why) == "stream-needs-certificate":
-                if command.source.file in without_certificate:
-                    continue
-                without_certificate.add(command.source.file)
-            message = phrase("stream-refused", stream=stream.name.value, why=why)
-            broker.report("MOM813", broker.at(command.sourced()), message, help_)
 
 
 def _refused_commands(broker: BrokerBuilder, meshes: Meshes) -> Iterator[tuple[Scalar, Stream, tuple[str, str]]]:

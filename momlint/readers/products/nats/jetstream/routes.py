@@ -6,10 +6,9 @@ stream that it copies. Messages leave through ``republish``, and through the sou
 The analysis lets every node publish every subject. A route that leaves a stream therefore selects only the subjects
 that the stream can hold.
 
-Finds the clusters whose servers differ in their JetStream domain.
-
-NATS starts such a cluster. But a server answers ``$JS.DOMAIN.API`` only for its own domain, so the fate of a request
-from a leaf node depends on the server that it reaches.
+`report_mixed_domains` finds the clusters whose servers differ in their JetStream domain. NATS starts such a cluster.
+But a server answers ``$JS.DOMAIN.API`` only for its own domain, so the fate of a request from a leaf node depends on
+the server that it reaches.
 """
 
 from __future__ import annotations
@@ -57,15 +56,6 @@ _MAX_CHANGES: Final = 16
 _INBOXES: Final = ("_INBOX.*", "_INBOX.*.*")
 
 
-class LinkedStreams(NamedTuple):
-    """The streams that have a node, the routes that fill them and that leave them, and the nodes of their readers."""
-
-    placed: Sequence[PlacedStream] = ()
-    routes: Sequence[RouteHandle] = ()
-    facts: Mapping[Stream, StreamFacts] = {}
-    consumers: Mapping[NodeId, Consumer] = {}
-
-
 def link_streams(meshes: Meshes, gates: Gates) -> LinkedStreams:
     """Check and link the streams of a deployment, and answer the requirements that name one."""
     requests = [request for request in meshes.linker.requests if request.is_required_queue]
@@ -78,6 +68,15 @@ def link_streams(meshes: Meshes, gates: Gates) -> LinkedStreams:
     meshes.linker.attachments.update((request, streams.inlet(request)) for request in requests)
     readers = StreamReaders(meshes.linker, homes, streams.placed, streams.copies)
     return LinkedStreams(streams.placed, streams.routes, readers.facts(), readers.consumers)
+
+
+class LinkedStreams(NamedTuple):
+    """The streams that have a node, the routes that fill them and that leave them, and the nodes of their readers."""
+
+    placed: Sequence[PlacedStream] = ()
+    routes: Sequence[RouteHandle] = ()
+    facts: Mapping[Stream, StreamFacts] = {}
+    consumers: Mapping[NodeId, Consumer] = {}
 
 
 class _Streams:

@@ -1,16 +1,15 @@
-"""Lists what any client may do in a virtual host of a RabbitMQ node that takes logins by certificate.
-
-Describes the account of each application at a RabbitMQ cluster: its virtual host, permissions and objects.
+"""Describes the account of each application at a RabbitMQ cluster: its virtual host, permissions and objects.
 
 The application checks call the function that `accounts` returns. `_Cluster` finds the virtual host of a client session,
 and `_VirtualHost` builds the `Account` of its user. An account with an empty node name has an unknown virtual host.
 
 `tests/brokers/rabbitmq_clients.py` compares these rules with a real broker.
 
-Translates the permissions of a RabbitMQ user into the topics that the user may write and read.
+`UserTopics` translates the permissions of a user into the topics that the user may write and read. A permission is a
+regular expression for exchange and queue names. The result is a list of (topic filter, whether it denies), in which the
+first match applies.
 
-A permission is a regular expression for exchange and queue names. The result is a list of (topic filter, whether it
-denies), in which the first match applies.
+`client_rights` lists what any client may do in a virtual host of a node that takes logins by certificate.
 """
 
 from __future__ import annotations
@@ -72,16 +71,15 @@ _KEYS: Final = re.compile(r"\^(?P<words>[\w-]+(?:\\\.[\w-]+)*)(?:\$|(?P<more>\\\
 _GENERATED_QUEUE: Final = "amq.gen-Jx7_qWv0-ZkR3uYh9sLpTg"
 
 
-class _BindingKeys:
-    """Compares two filters in which ``#`` may stand anywhere."""
+def accounts(network: Network) -> Callable[[Broker, ClientSession], Account | None]:
+    """Return the function that describes a session at any RabbitMQ node of a network."""
+    sessions = _Sessions(network)
+    cluster_of = cache(lambda leader: _Cluster(network, network.brokers[leader], sessions))
 
-    @staticmethod
-    def covers(wide: str, narrow: str) -> bool:
-        return covered(words_of(narrow), [words_of(wide)])
+    def account(broker: Broker, session: ClientSession) -> Account:
+        return cluster_of(rabbit(broker).leader).account(session)
 
-    @staticmethod
-    def intersection(granted: str, wanted: str) -> str | None:
-        return wanted if may_meet([words_of(granted)], [words_of(wanted)]) else None
+    return account
 
 
 def client_rights(network: Network) -> Callable[[Broker, str], ClientRights | None]:
@@ -124,15 +122,16 @@ def client_rights(network: Network) -> Callable[[Broker, str], ClientRights | No
     return rights
 
 
-def accounts(network: Network) -> Callable[[Broker, ClientSession], Account | None]:
-    """Return the function that describes a session at any RabbitMQ node of a network."""
-    sessions = _Sessions(network)
-    cluster_of = cache(lambda leader: _Cluster(network, network.brokers[leader], sessions))
+class _BindingKeys:
+    """Compares two filters in which ``#`` may stand anywhere."""
 
-    def account(broker: Broker, session: ClientSession) -> Account:
-        return cluster_of(rabbit(broker).leader).account(session)
+    @staticmethod
+    def covers(wide: str, narrow: str) -> bool:
+        return covered(words_of(narrow), [words_of(wide)])
 
-    return account
+    @staticmethod
+    def intersection(granted: str, wanted: str) -> str | None:
+        return wanted if may_meet([words_of(granted)], [words_of(wanted)]) else None
 
 
 def _written_in(syntax: Syntax, filters: Filters | None) -> Filters | None:

@@ -1,6 +1,6 @@
 """Reads the AMQP and MQTT listeners of a RabbitMQ node.
 
-States what a RabbitMQ node demands in the AMQP handshake: a large enough frame, and a login mechanism.
+In the AMQP handshake, a listener demands a large enough frame and a login mechanism.
 """
 
 from __future__ import annotations
@@ -34,17 +34,6 @@ _SMALL_FRAMES: Final = {size: f"a `frame_max` below {size}" for size in (_OLD_MI
 _RAISE: Final = f"remove `frame_max`, or set it to at least {_MINIMUM}"
 
 
-class _Kind(NamedTuple):
-    """The listeners whose settings start with `prefix`."""
-
-    prefix: str
-    protocols: frozenset[Protocol]
-    default_port: int
-
-
-_KINDS: Final = (_Kind("listeners.", AMQP, 5672), _Kind("mqtt.listeners.", MQTT, 1883))
-
-
 def add_listeners(broker: BrokerBuilder, config: NodeConfig, mqtt_users: UserList | None) -> None:
     """Add a node's listeners. Unless the input shows all of them, it may also listen on each usual port."""
     values = {key: value for key, value in config.settings.items() if _PORT_KEY.search(key)}
@@ -65,6 +54,17 @@ def add_listeners(broker: BrokerBuilder, config: NodeConfig, mqtt_users: UserLis
         if port and port not in stated:
             at = broker.at(values[key]) if key in config.settings else node_at
             broker.listeners.append(Listener(port, at, _protocols_of(key)))
+
+
+class _Kind(NamedTuple):
+    """The listeners whose settings start with `prefix`."""
+
+    prefix: str
+    protocols: frozenset[Protocol]
+    default_port: int
+
+
+_KINDS: Final = (_Kind("listeners.", AMQP, 5672), _Kind("mqtt.listeners.", MQTT, 1883))
 
 
 def _protocols_of(key: str) -> frozenset[Protocol]:

@@ -3,9 +3,8 @@
 The users come from the node's default user, its definitions and its set-up commands. A result of None means that the
 input does not show the answer.
 
-Decides whether a node that declares no users can have any besides its default user.
-
-Finds the password that Bitnami's image gives the default user of a mounted configuration, as its chart uses it.
+`may_add_users` decides whether a node that declares no users can have any besides its default user. `bitnami_password`
+finds the password that Bitnami's image gives the default user of a mounted configuration, as its chart uses it.
 """
 
 from __future__ import annotations

@@ -1,8 +1,6 @@
-"""Checks that the nodes of a RabbitMQ cluster can join each other: they need one cookie, and the names that are listed.
+"""Checks that the nodes of a RabbitMQ cluster can join each other, at first and after all of them have stopped.
 
-No finding points at a cookie, because it is a secret.
-
-Reports a cluster that may not start again after all its pods have stopped.
+The nodes need one cookie, and the names that are listed. No finding points at a cookie, because it is a secret.
 
 A restarted node waits for its peers before it finishes booting. If the first pod is ready only after that, and the
 others start only when it is ready, none of them makes progress.
@@ -37,24 +35,6 @@ _NEEDS_BOOT: Final = re.compile(
 _MAY_IGNORE_FAILURE: Final = re.compile(r"[|;]|\n\s*\S")
 
 
-def isolation(broker: BrokerBuilder, container: Container) -> Isolation | None:
-    """Describe replicas that neither discover nor name a peer. No command can join nodes with different cookies."""
-    node = rabbit(broker).node
-    if node is None or node.facts is None or node.facts.discovers_peers or node.members or node.has_unknown_member:
-        return None
-    if "AUTOCLUSTER_TYPE" in container.environment:
-        return None
-    # A hook is evaluated for the first replica, which often is the one that the others join.
-    if any("join_cluster" in word.value for word in container.post_start):
-        return None
-    doubt = ""
-    if node.identity is None:
-        doubt = "a script or a file that was not read joins them"
-    elif node.identity.cookie != "" or node.identity.cookie_volume:
-        doubt = "someone runs `rabbitmqctl join_cluster`"
-    return Isolation("set `cluster_formation.peer_discovery_backend` and give them one cookie", doubt)
-
-
 def check_cluster(nodes: Sequence[BrokerBuilder], linker: Linker) -> None:
     """Add a broken prerequisite to each node that cannot join the others."""
     settings = {broker: node for broker in nodes if (node := rabbit(broker).node)}
@@ -71,6 +51,44 @@ def check_cluster(nodes: Sequence[BrokerBuilder], linker: Linker) -> None:
         if len(identities) == len(nodes):
             _check_names(identities, linker)
             _check_lists(identities, linker)
+
+
+def report_ordered_restart(broker: BrokerBuilder, config: NodeConfig, facts: NodeFacts) -> None:
+    """Warn of a readiness probe that keeps the peers of a waiting node from starting."""
+    container = config.container
+    probe = " ".join(word.value for word in container.ordering_probe)
+    check = _NEEDS_BOOT.search(probe)
+    if check is None or _MAY_IGNORE_FAILURE.search(probe) or config.distribution != "official":
+        return
+    # A node without its old data has no peers to wait for, and a script may force it to boot.
+    remembers_peers = len(facts.replicas) > 1 and facts.data.is_lasting and facts.changing_name is None
+    if not remembers_peers or not config.has_plain_entrypoint or container.has_helpers:
+        return
+    broker.report(
+        "MOM835",
+        broker.at(next(word for word in container.ordering_probe if check[1] in word.value)),
+        phrase("ordered-restart-waits", check=check[1]),
+        "probe with `rabbitmq-diagnostics ping`, or recreate the StatefulSet with `podManagementPolicy: Parallel`",
+        doubt="an administrator starts the other pods manually",
+    )
+
+
+def isolation(broker: BrokerBuilder, container: Container) -> Isolation | None:
+    """Describe replicas that neither discover nor name a peer. No command can join nodes with different cookies."""
+    node = rabbit(broker).node
+    if node is None or node.facts is None or node.facts.discovers_peers or node.members or node.has_unknown_member:
+        return None
+    if "AUTOCLUSTER_TYPE" in container.environment:
+        return None
+    # A hook is evaluated for the first replica, which often is the one that the others join.
+    if any("join_cluster" in word.value for word in container.post_start):
+        return None
+    doubt = ""
+    if node.identity is None:
+        doubt = "a script or a file that was not read joins them"
+    elif node.identity.cookie != "" or node.identity.cookie_volume:
+        doubt = "someone runs `rabbitmqctl join_cluster`"
+    return Isolation("set `cluster_formation.peer_discovery_backend` and give them one cookie", doubt)
 
 
 def _check_cookies(identities: dict[BrokerBuilder, NodeIdentity]) -> None:
@@ -139,23 +157,3 @@ def _check_lists(identities: dict[BrokerBuilder, NodeIdentity], linker: Linker) 
 
 def _short(name: str) -> tuple[str, str]:
     return name.partition("@")[0], first_label(name)
-
-
-def report_ordered_restart(broker: BrokerBuilder, config: NodeConfig, facts: NodeFacts) -> None:
-    """Warn of a readiness probe that keeps the peers of a waiting node from starting."""
-    container = config.container
-    probe = " ".join(word.value for word in container.ordering_probe)
-    check = _NEEDS_BOOT.search(probe)
-    if check is None or _MAY_IGNORE_FAILURE.search(probe) or config.distribution != "official":
-        return
-    # A node without its old data has no peers to wait for, and a script may force it to boot.
-    remembers_peers = len(facts.replicas) > 1 and facts.data.is_lasting and facts.changing_name is None
-    if not remembers_peers or not config.has_plain_entrypoint or container.has_helpers:
-        return
-    broker.report(
-        "MOM835",
-        broker.at(next(word for word in container.ordering_probe if check[1] in word.value)),
-        phrase("ordered-restart-waits", check=check[1]),
-        "probe with `rabbitmq-diagnostics ping`, or recreate the StatefulSet with `podManagementPolicy: Parallel`",
-        doubt="an administrator starts the other pods manually",
-    )

@@ -3,13 +3,12 @@
 A `Store` is something that only some members hold, and whose loss stops messages: a queue, the address through which a
 link connects, or a static shovel.
 
-Works out how many copies each RabbitMQ queue has, and which settings decide that.
+`RabbitMembership` lists the members, and finds those that an address or a node name stands for.
 
-A classic queue has one copy, unless a policy mirrors it before RabbitMQ 4.0. A quorum queue or a stream has the number
-that its arguments, its policies or the node's defaults request, up to the size of the cluster. `Replicator.store`
-describes each queue as a `Store` for the cluster checks.
-
-Lists the members of a RabbitMQ cluster, and finds those that an address or a node name stands for.
+`Replicator` works out how many copies each queue has, and which settings decide that. A classic queue has one copy,
+unless a policy mirrors it before RabbitMQ 4.0. A quorum queue or a stream has the number that its arguments, its
+policies or the node's defaults request, up to the size of the cluster. `Replicator.store` describes each queue as a
+`Store` for the cluster checks.
 """
 
 from __future__ import annotations

@@ -1,17 +1,14 @@
-"""Finds RabbitMQ dead-letter and alternate exchanges that lose messages (MOM811).
+"""Finds the dead-letter and alternate exchanges of RabbitMQ that lose messages (MOM811) or duplicate them (MOM804).
 
 Confirmed on RabbitMQ 3.10.8: a missing exchange drops messages silently, and an alternate exchange gets the original
 routing key. A message in a dead-letter cycle is dropped on its second visit to a queue, unless a consumer rejected it.
 
-Finds RabbitMQ queues that dead-letter messages to each other without a consumer.
+`CycleSearch` finds the queues that dead-letter messages to each other without a consumer. For example, `a` and `b` both
+have a TTL, and the dead-letter exchange of each routes to the other.
 
-For example, `a` and `b` both have a TTL, and the dead-letter exchange of each routes to the other. `losses` reports
-such a cycle, because RabbitMQ drops a message that returns to a queue.
-
-Finds RabbitMQ retry paths that give a queue a second copy of a message (MOM804).
-
-A consumer rejects a message, the message waits in queues with a TTL or length limit, and dead-lettering returns it to
-the first queue. On its way back it can also reach the queues that already have it. Confirmed on RabbitMQ 4.2.5.
+`RetrySearch` finds the retry paths that give a queue a second copy of a message. A consumer rejects a message, the
+message waits in queues with a TTL or length limit, and dead-lettering returns it to the first queue. On its way back it
+can also reach the queues that already have it. Confirmed on RabbitMQ 4.2.5.
 """
 
 from __future__ import annotations

@@ -3,7 +3,8 @@
 A message that is published to the exchange ``orders`` with the key ``eu.paid`` has the topic ``orders.eu.paid``. The
 part before the routing key is the label.
 
-Translates between the destination names that clients use and RabbitMQ's queues and exchanges.
+`name_of` and `terminus_of` translate between the destination names that clients use and RabbitMQ's queues and
+exchanges.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
-"""Decides whether an exchange or queue that an application names can never exist.
+"""Decides whether an undeclared exchange or queue is a fault (MOM808), or is assumed to come from an application.
 
-Decides whether an undeclared exchange or queue is a fault (MOM808), or is assumed to come from an application.
+`MissingObjects` decides whether an exchange or queue that an application names can never exist.
 """
 
 from __future__ import annotations

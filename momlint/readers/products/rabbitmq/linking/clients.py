@@ -4,14 +4,12 @@ An `AttachmentRequest` names the queue or exchange of one such client. Linking c
 computes the routing, and then calls `attach_clients`. The result is an `Attachment` with the client's topics, or
 `Unattached` with the reason why they are unknown. A `spot` is the `VhostId` of a virtual host.
 
-Computes the topics that reach the exchanges and queues of a RabbitMQ cluster, for the application checks.
+A *crossing* is a shovel that has an AMQP 1.0 end at a broker of another product. `links.transfers` publishes the route
+of each crossing, so that both products can attach their end. The `foreign` field of that end's `spot` holds the id of
+the other product's broker.
 
-A topic is the name of the exchange or queue that a message is published to, followed by the routing key.
-
-Handles crossings: shovels that have an AMQP 1.0 end at a broker of another product.
-
-`links.transfers` publishes the route of each crossing, so that both products can attach their end. A `spot` is the
-`VhostId` of one end. Its `foreign` field holds the id of the other product's broker.
+For the application checks, `ClusterRoutes` computes the topics that reach the exchanges and queues of a cluster. A
+topic is the name of the exchange or queue that a message is published to, followed by the routing key.
 """
 
 from __future__ import annotations

@@ -1,6 +1,7 @@
 """Computes the topics that cross each RabbitMQ link, and the subscriptions that queue bindings imply.
 
-`links.link` calls `Forwarding.run`, which turns the flows from `traffic` into the filters of each route.
+`links.link` calls `Forwarding.run`, which turns the flows from `traffic` into the filters of each route. `crossing`
+finds the routing keys that cross a federation link between exchanges of different types.
 
 Terms:
 
@@ -10,8 +11,6 @@ Terms:
 - An arrival is the entry to which a link publishes a message.
 - A label is the start of the topics of an entry. The routing key follows it.
 - A `spot` is the `VhostId` of a virtual host.
-
-Finds the routing keys that cross a federation link between exchanges of different types.
 """
 
 from __future__ import annotations
@@ -50,28 +49,6 @@ from momlint.readers.products.rabbitmq.objects.declarations import DeclaredExcha
 from momlint.readers.products.rabbitmq.objects.settings import report_idle
 from momlint.readers.products.rabbitmq.reading.durability import federation_durability, queue_durability
 from momlint.source.gaps import gap
-
-
-class ForwardingStep(NamedTuple):
-    """A message's move from one publishing target to another, over the link at `at` in the broker `owner`."""
-
-    source: VhostId
-    entry: Entry
-    target: VhostId
-    arrival: Entry
-    on_demand: bool
-    owner: str
-    at: At
-
-
-class _Copy(NamedTuple):
-    """The content of one route of a federation link. No two of its feeds get messages from the same entry."""
-
-    entries: set[Entry]
-    filters: list[Filter]
-    choice: Choice | None
-    #: The name of a separate connection, if its one feed has a queue with a limited length.
-    own_queue: str | None
 
 
 class Forwarding:
@@ -399,6 +376,28 @@ class Forwarding:
                 exchange = routing.vhost.exchanges.get(name) if kind == "exchange" else None
                 location = exchange.at if exchange is not None and exchange.declared else routing.vhost.at
                 broker.clients.append(Client(key, f"{label}.#", location))
+
+
+class ForwardingStep(NamedTuple):
+    """A message's move from one publishing target to another, over the link at `at` in the broker `owner`."""
+
+    source: VhostId
+    entry: Entry
+    target: VhostId
+    arrival: Entry
+    on_demand: bool
+    owner: str
+    at: At
+
+
+class _Copy(NamedTuple):
+    """The content of one route of a federation link. No two of its feeds get messages from the same entry."""
+
+    entries: set[Entry]
+    filters: list[Filter]
+    choice: Choice | None
+    #: The name of a separate connection, if its one feed has a queue with a limited length.
+    own_queue: str | None
 
 
 def _selector(pull: ResolvedFederation, feeds: Sequence[LinkFeed], upstream: Vhost | None) -> LinkSelector | None:

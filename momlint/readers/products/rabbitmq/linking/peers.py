@@ -3,7 +3,7 @@
 `Wiring` holds the result. Throughout this package, a `spot` is the `VhostId` of a virtual host, a `pull` is a resolved
 federation link, and a `move` is a resolved shovel. An external broker is one that the input does not configure.
 
-Guesses whether a host name in a RabbitMQ export is that of the exporting cluster.
+In an export, a host name may be that of the exporting cluster itself. `is_own_host` guesses whether it is.
 """
 
 from __future__ import annotations
@@ -42,55 +42,6 @@ from momlint.readers.products.rabbitmq.objects.settings import report_idle
 from momlint.readers.products.rabbitmq.reading.durability import with_failover
 from momlint.readers.products.rabbitmq.reading.shovels import declare_at
 from momlint.readers.products.refused_links import report_missing
-
-
-class VhostId(NamedTuple):
-    """Identifies a virtual host. `broker` is the broker's id, or None for the external broker at `address`.
-
-    `foreign` is the id of the broker of another product that stands in place of a virtual host.
-    """
-
-    broker: str | None
-    vhost: str
-    address: tuple[str, int | None] = ("", None)
-    foreign: str = ""
-
-
-@dataclass(slots=True, eq=False)
-class ResolvedFederation:
-    """A federation link of `broker` whose two ends are resolved. `pairs` includes the names of undeclared objects."""
-
-    broker: BrokerBuilder
-    federation: Federation
-    source: VhostId
-    target: VhostId
-    route: Route
-    pairs: list[tuple[str, str]]
-
-
-class ResolvedShovel(NamedTuple):
-    """A shovel of `broker` whose two ends are resolved."""
-
-    broker: BrokerBuilder
-    shovel: ShovelLink
-    source: VhostId
-    target: VhostId
-
-
-class TerminusUse(NamedTuple):
-    """A queue or exchange that a shovel or client consumes from or publishes to."""
-
-    spot: VhostId
-    end: RabbitTerminus
-    consumes: bool
-
-
-def _internal_target(shovel: ShovelLink) -> Prerequisite:
-    """Return the unmet need of a shovel whose destination is an internal exchange."""
-    at, subject = shovel.route.at, "clients may publish to the destination exchange"
-    fault = phrase("shovel-to-internal-exchange", exchange=shovel.target.name.text)
-    advice = "shovel to an exchange that is not internal, and bind this one to it"
-    return Prerequisite(at, subject, is_met=False, fault=fault, advice=advice, links=(at,), condition=Condition.ACCEPT)
 
 
 class Wiring:
@@ -384,6 +335,55 @@ class Wiring:
             pull.pairs = [pair for pair in dict.fromkeys(pull.pairs) if pair not in earlier]
             earlier.update(pull.pairs)
         self.pulls = [pull for pull in self.pulls if pull.pairs]
+
+
+class VhostId(NamedTuple):
+    """Identifies a virtual host. `broker` is the broker's id, or None for the external broker at `address`.
+
+    `foreign` is the id of the broker of another product that stands in place of a virtual host.
+    """
+
+    broker: str | None
+    vhost: str
+    address: tuple[str, int | None] = ("", None)
+    foreign: str = ""
+
+
+@dataclass(slots=True, eq=False)
+class ResolvedFederation:
+    """A federation link of `broker` whose two ends are resolved. `pairs` includes the names of undeclared objects."""
+
+    broker: BrokerBuilder
+    federation: Federation
+    source: VhostId
+    target: VhostId
+    route: Route
+    pairs: list[tuple[str, str]]
+
+
+class ResolvedShovel(NamedTuple):
+    """A shovel of `broker` whose two ends are resolved."""
+
+    broker: BrokerBuilder
+    shovel: ShovelLink
+    source: VhostId
+    target: VhostId
+
+
+class TerminusUse(NamedTuple):
+    """A queue or exchange that a shovel or client consumes from or publishes to."""
+
+    spot: VhostId
+    end: RabbitTerminus
+    consumes: bool
+
+
+def _internal_target(shovel: ShovelLink) -> Prerequisite:
+    """Return the unmet need of a shovel whose destination is an internal exchange."""
+    at, subject = shovel.route.at, "clients may publish to the destination exchange"
+    fault = phrase("shovel-to-internal-exchange", exchange=shovel.target.name.text)
+    advice = "shovel to an exchange that is not internal, and bind this one to it"
+    return Prerequisite(at, subject, is_met=False, fault=fault, advice=advice, links=(at,), condition=Condition.ACCEPT)
 
 
 def is_own_host(server: Rabbit, address: Address) -> bool:

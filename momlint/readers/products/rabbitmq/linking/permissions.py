@@ -2,10 +2,9 @@
 
 A link declares only the exchanges and queues that do not exist. A URI without a host and a user needs no permission.
 
-Finds the user of each link that logs in with a certificate.
-
-If the repository lacks the certificate, the name of its file is the user. A file such as ``client.pem`` may match no
-user, though. If the broker then has a user that can be the link's, the login stays an assumption. Otherwise it fails.
+`CertificateUsers` finds the user of each link that logs in with a certificate. If the repository lacks the certificate,
+the name of its file is the user. A file such as ``client.pem`` may match no user, though. If the broker then has a user
+that can be the link's, the login stays an assumption. Otherwise it fails.
 """
 
 from __future__ import annotations

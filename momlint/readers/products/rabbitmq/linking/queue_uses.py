@@ -1,9 +1,10 @@
 """Records, at each RabbitMQ cluster, the queues and addresses that links depend on.
 
-`clustering.cluster_facts` uses the records to find the links that stop when a node fails. An entrance is the list of
-addresses through which a link connects to a cluster.
+`clustering.stores` uses the records to find the links that stop when a node fails. An entrance is the list of addresses
+through which a link connects to a cluster.
 
-Names the queue that the link of a federated exchange declares at its upstream. Policies select it by that name.
+The link of a federated exchange declares a queue at its upstream. `upstream_queue` names it, because policies select it
+by that name.
 """
 
 from __future__ import annotations

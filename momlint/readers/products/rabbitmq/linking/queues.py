@@ -1,8 +1,7 @@
 """Checks the links that consume from RabbitMQ queues. A queue gives each message to only one consumer.
 
-Checks that the messages in each queue of a manifest reach its RabbitMQ consumers (MOM803).
-
-A federated queue pulls messages only for a client or a shovel. Another federation link does not count as a consumer.
+`check_queue_delivery` checks that the messages in each queue of a manifest reach its consumers (MOM803). A federated
+queue pulls messages only for a client or a shovel. Another federation link does not count as a consumer.
 """
 
 from __future__ import annotations
@@ -51,17 +50,6 @@ def merge_competing_shovels(wiring: Wiring) -> None:
             wiring.shovels.append(move)
 
 
-def _report_split(broker: BrokerBuilder, shovel: ShovelLink, owner: BrokerBuilder, first: ShovelLink) -> None:
-    broker.report(
-        "MOM818",
-        shovel.source.name.at,
-        phrase("competing-shovels", queue=shovel.source.name.text),
-        "if each destination needs every message, bind a separate queue for each shovel",
-        label="shared with another shovel",
-        related=(owner.related(first.source.name.at, "the other shovel"),),
-    )
-
-
 def check_federated_queues(wiring: Wiring) -> None:
     """Check upstream queue names, and make federated queues pull only where a manifest declares a consumer.
 
@@ -77,21 +65,6 @@ def check_federated_queues(wiring: Wiring) -> None:
         _check_name(wiring, pull)
         if has_consumers and consumed.isdisjoint((pull.target, local) for local, _ in pull.pairs):
             pull.route = pull.route._replace(demand_hops=1)
-
-
-def _check_name(wiring: Wiring, pull: ResolvedFederation) -> None:
-    """Report an upstream queue that is probably misnamed. The link creates it, and nothing publishes to it."""
-    upstream, upstream_name = wiring.vhost(pull.source), pull.federation.renamed
-    names = [remote for _, remote in pull.pairs]
-    if upstream is None or not upstream.queues or any(name in upstream.queues for name in names):
-        return
-    downstream = wiring.vhost(pull.target)
-    is_declared = downstream is not None and names[0] in downstream.queues
-    is_misspelt = (upstream_name or is_declared) and similar_name(names[0], upstream.queues)
-    if is_misspelt or (upstream_name and not wiring.is_partial(pull.source)):
-        token = upstream_name or pull.federation.upstream.uris[0]._replace(text=names[0])
-        message = phrase("undeclared-upstream-queue", name=token.text)
-        report_undeclared(pull.broker, token, message, "queue", Severity.WARNING)
 
 
 def check_queue_delivery(forwarding: Forwarding) -> None:
@@ -127,6 +100,32 @@ def check_queue_delivery(forwarding: Forwarding) -> None:
             message = phrase("federated-queue-unreachable", queue=queue.name, producer=producer, consumer=consumer)
             broker.report("MOM803", at, message, help_, label="the queue stops here", about={"queue": queue.name})
             break
+
+
+def _report_split(broker: BrokerBuilder, shovel: ShovelLink, owner: BrokerBuilder, first: ShovelLink) -> None:
+    broker.report(
+        "MOM818",
+        shovel.source.name.at,
+        phrase("competing-shovels", queue=shovel.source.name.text),
+        "if each destination needs every message, bind a separate queue for each shovel",
+        label="shared with another shovel",
+        related=(owner.related(first.source.name.at, "the other shovel"),),
+    )
+
+
+def _check_name(wiring: Wiring, pull: ResolvedFederation) -> None:
+    """Report an upstream queue that is probably misnamed. The link creates it, and nothing publishes to it."""
+    upstream, upstream_name = wiring.vhost(pull.source), pull.federation.renamed
+    names = [remote for _, remote in pull.pairs]
+    if upstream is None or not upstream.queues or any(name in upstream.queues for name in names):
+        return
+    downstream = wiring.vhost(pull.target)
+    is_declared = downstream is not None and names[0] in downstream.queues
+    is_misspelt = (upstream_name or is_declared) and similar_name(names[0], upstream.queues)
+    if is_misspelt or (upstream_name and not wiring.is_partial(pull.source)):
+        token = upstream_name or pull.federation.upstream.uris[0]._replace(text=names[0])
+        message = phrase("undeclared-upstream-queue", name=token.text)
+        report_undeclared(pull.broker, token, message, "queue", Severity.WARNING)
 
 
 def _check_direct_replies(wiring: Wiring, queue: ManifestQueue, vhost_ids: Mapping[str, VhostId]) -> None:

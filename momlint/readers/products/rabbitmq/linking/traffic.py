@@ -8,14 +8,12 @@
 - A flow is a set of routing keys.
 - A branch holds the dead letters that a link gets only under a condition.
 - A `spot` is the `VhostId` of a virtual host.
+- A `pull` is a federation link, and a `move` is a shovel.
 
-Finds the links that compete for a RabbitMQ queue, and the queues that dead-letter only some messages.
-
-A `Choice` marks routes that share the messages of one queue, so that each message takes only one of them. A queue that
-nothing consumes dead-letters every message if it has a TTL or a length limit of 0. Any other queue with a dead-letter
-exchange may dead-letter a message, but need not.
-
-A `spot` identifies a virtual host, a `pull` is a federation link, and a `move` is a shovel.
+`Consumers` finds the links that compete for a queue, and the queues that dead-letter only some messages. A `Choice`
+marks routes that share the messages of one queue, so that each message takes only one of them. A queue that nothing
+consumes dead-letters every message if it has a TTL or a length limit of 0. Any other queue with a dead-letter exchange
+may dead-letter a message, but need not.
 """
 
 from __future__ import annotations
@@ -45,33 +43,6 @@ _KEEP = (
     "let `{queue}` last: remove its argument `x-expires`, and `expires` from any policy that applies to it; "
     "an existing queue keeps its arguments, so drain and recreate it"
 )
-
-
-class LinkFeed(NamedTuple):
-    """One stream of messages over a link, from the exchange or queue `name` to a publishing target.
-
-    `keys` are the patterns that the link binds with, or None for all keys. Without `publish_to`, each message goes to
-    the exchange that it came from. `key` replaces the routing key unless it is None.
-    """
-
-    source: VhostId
-    what: str
-    name: str
-    keys: tuple[Words, ...] | None
-    publish_to: tuple[str, str] | None
-    key: str | None = None
-
-
-class Messages(NamedTuple):
-    """The messages of a feed: where they are published, where they arrive, and their filters without locations."""
-
-    entries: frozenset[Entry]
-    arrivals: tuple[Entry, ...]
-    passes: list[Filter]
-    #: Each entry with the target at which its messages arrive.
-    steps: list[tuple[Entry, Entry]]
-    #: The flows that have a condition, each with its entry and target. Of the other fields, only `arrivals` has them.
-    conditional: list[tuple[Entry, KeyFlow, Entry]]
 
 
 class RabbitTraffic:
@@ -332,6 +303,33 @@ class RabbitTraffic:
                 if (spot, name) in self.approximated:
                     message = phrase("bindings-assumed", kind=exchange.kind, name=name)
                     broker.incomplete(exchange.at, message, "check the exchange's binding arguments yourself")
+
+
+class LinkFeed(NamedTuple):
+    """One stream of messages over a link, from the exchange or queue `name` to a publishing target.
+
+    `keys` are the patterns that the link binds with, or None for all keys. Without `publish_to`, each message goes to
+    the exchange that it came from. `key` replaces the routing key unless it is None.
+    """
+
+    source: VhostId
+    what: str
+    name: str
+    keys: tuple[Words, ...] | None
+    publish_to: tuple[str, str] | None
+    key: str | None = None
+
+
+class Messages(NamedTuple):
+    """The messages of a feed: where they are published, where they arrive, and their filters without locations."""
+
+    entries: frozenset[Entry]
+    arrivals: tuple[Entry, ...]
+    passes: list[Filter]
+    #: Each entry with the target at which its messages arrive.
+    steps: list[tuple[Entry, Entry]]
+    #: The flows that have a condition, each with its entry and target. Of the other fields, only `arrivals` has them.
+    conditional: list[tuple[Entry, KeyFlow, Entry]]
 
 
 def _further(

@@ -1,8 +1,7 @@
 """Reads the facts about a RabbitMQ node's cluster and queue replication from its packaging and configuration.
 
-Finds the data folder of a RabbitMQ node, and decides whether a recreated node has the same name.
-
-Reads the name and the Erlang cookie with which a RabbitMQ node joins its cluster.
+`read_identity` reads the name and the Erlang cookie with which the node joins its cluster. `NodeData` finds its data
+folder, and decides whether a recreated node has the same name.
 """
 
 from __future__ import annotations
@@ -42,41 +41,6 @@ _OWN_ADDRESS: Final = re.compile(r"(?i)pod_?ip|pod_?name|hostname|[`(]")
 _RENAMING: Final = "a renamed node starts without its queues, so keep its present host name or drain them first"
 
 _COOKIE_FILE: Final = "/var/lib/rabbitmq/.erlang.cookie"
-
-
-class NodeFacts(NamedTuple):
-    """The facts about a container, which may stand for several replicas. The settings are None where it has none."""
-
-    location: Location
-    #: The names of its replicas as members. It is empty if the container is one member, which has the broker's name.
-    replicas: tuple[str, ...]
-    #: The first labels of the host names under which other nodes may list a container without `replicas`.
-    hosts: frozenset[str]
-    #: Whether the repository shows every node that the container runs, and every cluster that it joins.
-    is_size_known: bool
-    has_shared_address: bool
-    data: DataFolder
-    changing_name: StoreSetting | None
-    #: Whether a setting that the input lacks has its default.
-    has_known_defaults: bool
-    #: Whether it looks for its peers at boot.
-    discovers_peers: bool
-    #: Set if it imports its definitions at boot, and no command adds copies afterwards.
-    boot_import: Location | None
-    size_hint: Sourced | None
-    queue_type: Sourced | None
-    group_size: Sourced | None
-    placement_tag: Sourced | None
-    #: Whether it grows quorum queues to a target size, the setting that says so, and its own such target.
-    reconciles: bool
-    reconciliation: Sourced | None
-    target_group_size: Sourced | None
-    #: Whether its configuration gives virtual hosts an operator policy that mirrors classic queues.
-    has_default_mirroring: bool
-    partition_handling: Sourced | None
-    #: The node names of ``pause_if_all_down``.
-    preferred_nodes: tuple[str, ...]
-    feature_flags: str
 
 
 def read_facts(config: NodeConfig, loading: Loading, *, joins_nodes: bool) -> NodeFacts:
@@ -124,6 +88,41 @@ def read_facts(config: NodeConfig, loading: Loading, *, joins_nodes: bool) -> No
         preferred_nodes=_preferred_nodes(config),
         feature_flags=flags.value if flags else "",
     )
+
+
+class NodeFacts(NamedTuple):
+    """The facts about a container, which may stand for several replicas. The settings are None where it has none."""
+
+    location: Location
+    #: The names of its replicas as members. It is empty if the container is one member, which has the broker's name.
+    replicas: tuple[str, ...]
+    #: The first labels of the host names under which other nodes may list a container without `replicas`.
+    hosts: frozenset[str]
+    #: Whether the repository shows every node that the container runs, and every cluster that it joins.
+    is_size_known: bool
+    has_shared_address: bool
+    data: DataFolder
+    changing_name: StoreSetting | None
+    #: Whether a setting that the input lacks has its default.
+    has_known_defaults: bool
+    #: Whether it looks for its peers at boot.
+    discovers_peers: bool
+    #: Set if it imports its definitions at boot, and no command adds copies afterwards.
+    boot_import: Location | None
+    size_hint: Sourced | None
+    queue_type: Sourced | None
+    group_size: Sourced | None
+    placement_tag: Sourced | None
+    #: Whether it grows quorum queues to a target size, the setting that says so, and its own such target.
+    reconciles: bool
+    reconciliation: Sourced | None
+    target_group_size: Sourced | None
+    #: Whether its configuration gives virtual hosts an operator policy that mirrors classic queues.
+    has_default_mirroring: bool
+    partition_handling: Sourced | None
+    #: The node names of ``pause_if_all_down``.
+    preferred_nodes: tuple[str, ...]
+    feature_flags: str
 
 
 def first_label(name: str) -> str:

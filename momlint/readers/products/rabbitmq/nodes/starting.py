@@ -1,10 +1,9 @@
-"""Finds the settings and plugins of a RabbitMQ node that momlint does not know to be safe.
+"""Checks the settings and plugins with which a RabbitMQ node boots.
 
-`setting_checks` reports the settings that the node refuses. Many valid values can still stop its links.
-
-Reports the lines of a node's ``.conf`` files with which it refuses to boot (MOM813).
-
-States why a stock RabbitMQ container exits although each of its settings is valid.
+- `refused_settings` reports the lines of its ``.conf`` files with which it refuses to boot (MOM813).
+- `start_faults` states why a stock container exits although each of its settings is valid.
+- `unchecked_settings` and `unchecked_plugins` find those that momlint does not know to be safe. Many valid values can
+  still stop the node's links.
 """
 
 from __future__ import annotations
@@ -152,6 +151,49 @@ _DISCOVERY_KEY: Final = "cluster_formation.peer_discovery_backend"
 _UNPARSED: Final = re.compile(r'[$|*/(]|<<(?!""|>>)|\{%|\{\{|\bfun\b')
 
 
+def refused_settings(config: NodeConfig, plugins: Plugins) -> Iterator[Problem]:
+    """Yield a problem for the first invalid line of each file, and for each refused setting."""
+    version = catalogue_version(config)
+    if not version.at_least(3, 7):
+        return  # Earlier releases do not read these files.
+    doubt = _doubt(config)
+    files = [file for file in config.files if _is_loaded(config, file) and not file.has_blocks]
+    for file in files:
+        yield from (graded(problem, doubt) for problem in file.encoding_problems)
+        yield from (graded(_syntax_problem(line), doubt) for line in _invalid_lines(file)[:1])
+    settings = {setting.key.value: _written(setting) for file in files for setting in file.settings}
+    refused = set()
+    for setting, problem in setting_problems(
+        catalogue_of("rabbitmq"),
+        settings.values(),
+        version,
+        doubt=doubt,
+        has_unknown_plugin=_may_have_other_schemas(config, plugins),
+    ):
+        refused.add(setting.location)
+        yield problem
+    # Bitnami's image and the operator add settings of their own.
+    is_whole = config.is_exhaustive and config.distribution == "official" and not (config.has_unread_line or refused)
+    rules = (rule for rule in _RULES if rule.keys[0] in settings)
+    for values, message, advice in broken_rules(rules, lambda key: _value(settings, key, is_whole=is_whole), version):
+        name, span = values[0].location
+        if (name, span) not in refused:
+            yield graded(Problem("MOM813", span, message, advice, file=name), doubt)
+            return  # One missing setting may break several rules.
+
+
+def start_faults(broker: BrokerBuilder, config: NodeConfig, plugins: Plugins) -> Iterator[Prerequisite]:
+    """Yield the faults of a node of the official image."""
+    if config.distribution != "official" or not config.has_plain_entrypoint:
+        return
+    faults = [*_refused_variables(config)]
+    if config.is_exhaustive:
+        faults += (*_unset_variables(config), *_invalid_terms(config), *_missing_discovery(config, plugins))
+    for source, why, advice in faults:
+        fault = phrase("node-exits", service=config.container.service.value, why=why)
+        yield Prerequisite(broker.at(source), "the node boots", is_met=False, fault=fault, advice=advice)
+
+
 def unchecked_settings(config: NodeConfig) -> Iterator[tuple[str, Sourced]]:
     """Yield the key and the value of each setting that is not known to be safe."""
     version = catalogue_version(config)
@@ -206,37 +248,6 @@ def _fits_others(config: NodeConfig, key: str) -> bool:
 
 def _is_port(key: str) -> bool:
     return re.search(r"listeners\.(?:tcp|ssl)\.|\.port$", key) is not None
-
-
-def refused_settings(config: NodeConfig, plugins: Plugins) -> Iterator[Problem]:
-    """Yield a problem for the first invalid line of each file, and for each refused setting."""
-    version = catalogue_version(config)
-    if not version.at_least(3, 7):
-        return  # Earlier releases do not read these files.
-    doubt = _doubt(config)
-    files = [file for file in config.files if _is_loaded(config, file) and not file.has_blocks]
-    for file in files:
-        yield from (graded(problem, doubt) for problem in file.encoding_problems)
-        yield from (graded(_syntax_problem(line), doubt) for line in _invalid_lines(file)[:1])
-    settings = {setting.key.value: _written(setting) for file in files for setting in file.settings}
-    refused = set()
-    for setting, problem in setting_problems(
-        catalogue_of("rabbitmq"),
-        settings.values(),
-        version,
-        doubt=doubt,
-        has_unknown_plugin=_may_have_other_schemas(config, plugins),
-    ):
-        refused.add(setting.location)
-        yield problem
-    # Bitnami's image and the operator add settings of their own.
-    is_whole = config.is_exhaustive and config.distribution == "official" and not (config.has_unread_line or refused)
-    rules = (rule for rule in _RULES if rule.keys[0] in settings)
-    for values, message, advice in broken_rules(rules, lambda key: _value(settings, key, is_whole=is_whole), version):
-        name, span = values[0].location
-        if (name, span) not in refused:
-            yield graded(Problem("MOM813", span, message, advice, file=name), doubt)
-            return  # One missing setting may break several rules.
 
 
 def catalogue_version(config: NodeConfig) -> Version:
@@ -319,18 +330,6 @@ def _value(settings: Mapping[str, WrittenSetting], key: str, *, is_whole: bool) 
     if key in settings:
         return settings[key]
     return next(iter(settings.values()))._replace(key=key, text="" if is_whole else None, name=key)
-
-
-def start_faults(broker: BrokerBuilder, config: NodeConfig, plugins: Plugins) -> Iterator[Prerequisite]:
-    """Yield the faults of a node of the official image."""
-    if config.distribution != "official" or not config.has_plain_entrypoint:
-        return
-    faults = [*_refused_variables(config)]
-    if config.is_exhaustive:
-        faults += (*_unset_variables(config), *_invalid_terms(config), *_missing_discovery(config, plugins))
-    for source, why, advice in faults:
-        fault = phrase("node-exits", service=config.container.service.value, why=why)
-        yield Prerequisite(broker.at(source), "the node boots", is_met=False, fault=fault, advice=advice)
 
 
 def _refused_variables(config: NodeConfig) -> Iterator[tuple[Sourced, str, str]]:

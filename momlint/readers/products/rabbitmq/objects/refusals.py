@@ -1,12 +1,11 @@
-"""Checks whether RabbitMQ accepts each value in the definitions that it imports at boot.
+"""Finds the values in definitions that RabbitMQ refuses (MOM813).
 
-One refused value fails the whole import. The tables list the values that are known to be safe. `check_import` records
-every other value as unchecked, and also as refused if it is certainly invalid. The keys and types follow the validation
-in RabbitMQ 4.2.5.
+`check_import` checks each value in the definitions that a node imports at boot. One refused value fails the whole
+import. The tables list the values that are known to be safe. `check_import` records every other value as unchecked, and
+also as refused if it is certainly invalid. The keys and types follow the validation in RabbitMQ 4.2.5.
 
-Reports the types, queue arguments and operator policy keys that RabbitMQ refuses (MOM813). Confirmed on 4.2.5.
-
-Reports the declarations that exceed a limit of the broker's release, or have a key that it lacks (MOM813).
+The other checks report refused types, queue arguments and operator policy keys (confirmed on 4.2.5). They also report
+the declarations that exceed a limit of the broker's release, or have a key that it lacks.
 """
 
 from __future__ import annotations
@@ -80,6 +79,16 @@ _PATTERNS: Final = {
     "operator_policies": ("pattern",),
 }
 _LINKS: Final = ("shovel", "federation-upstream")
+
+
+def check_import(root: JsonObject, definitions: RabbitDefinitions) -> None:
+    """Add the keys of an import to `definitions.unchecked` and `definitions.refused`."""
+    checks = _Checks(definitions)
+    for section in _SECTIONS:
+        rules = {**_ENTRY, **_OTHER_KEYS.get(section, {})}
+        for entry in root.unchecked_children(section):
+            checks.listed_keys(entry, rules)
+            checks.contents(section, entry)
 
 
 class _Rule(NamedTuple):
@@ -187,16 +196,6 @@ _OTHER_KEYS: Final[Mapping[str, _Rules]] = {
     "exchanges": {"type": _Rule("string", "direct|fanout|headers|topic")},
     "parameters": {"component": _Rule("string", "shovel|federation-upstream(?:-set)?|operator_policy|vhost-limits")},
 }
-
-
-def check_import(root: JsonObject, definitions: RabbitDefinitions) -> None:
-    """Add the keys of an import to `definitions.unchecked` and `definitions.refused`."""
-    checks = _Checks(definitions)
-    for section in _SECTIONS:
-        rules = {**_ENTRY, **_OTHER_KEYS.get(section, {})}
-        for entry in root.unchecked_children(section):
-            checks.listed_keys(entry, rules)
-            checks.contents(section, entry)
 
 
 class _Checks:

@@ -1,6 +1,7 @@
 """Reports RabbitMQ settings that are unknown, not modelled, or refused by the broker's version.
 
-Decides whether a node denies a deprecated feature. The defaults follow the source of RabbitMQ 4.3.0 and 4.3.5.
+`FeatureSettings` decides whether a node denies a deprecated feature. Its defaults follow the source of RabbitMQ 4.3.0
+and 4.3.5.
 """
 
 from __future__ import annotations

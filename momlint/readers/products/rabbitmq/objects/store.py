@@ -1,6 +1,7 @@
 """Replays definitions imports and management API calls, to find the objects that a RabbitMQ broker ends up with.
 
-Reports the objects that make RabbitMQ refuse a definitions file (MOM813). Confirmed on RabbitMQ 4.2.5.
+`check_required_keys` reports the objects that make RabbitMQ refuse a whole definitions file (MOM813). Confirmed on
+RabbitMQ 4.2.5.
 """
 
 from __future__ import annotations

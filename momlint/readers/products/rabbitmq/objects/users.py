@@ -1,6 +1,6 @@
 """Reads the passwords and permissions of internal users, and decides whether anything else may grant more.
 
-Reads the password of a RabbitMQ user from definitions or from an API call.
+A password comes from definitions or from an API call.
 """
 
 from __future__ import annotations
@@ -36,6 +36,31 @@ _ALGORITHMS: Final = {16: "md5", 32: "sha256", 64: "sha512"}
 #: Matches Base64 with correct padding, such as ``c2FsdA==``.
 _BASE64: Final = re.compile(r"(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?")
 _PROVISIONAL: Final = re.compile(r"(?i)[\w-]*change[-_]?(?:me|this)[\w!-]*")
+
+
+def read_users(store: DefinitionStore) -> RabbitUsers:
+    """Return the users and permissions that the imports and API calls leave."""
+    users = RabbitUsers(creators=store.creators, has_permissions=store.lists("permissions"), secrets=store.secrets)
+    for vhost, entry in store.objects("permissions"):
+        patterns = {action: entry.unchecked(action) for action in ACTIONS}
+        users.patterns[vhost, entry.string("user")] = {**patterns, ACCESS: Token(".*", entry.at)}
+    for vhost, entry in store.objects("topic_permissions"):
+        patterns = {f"{action} {entry.string('exchange')}": entry.unchecked(action) for action in ACTIONS[:2]}
+        users.patterns.setdefault((vhost, entry.string("user")), {}).update(patterns)
+    users.with_placeholders = [key for key in users.patterns if unknown_names(" ".join(key))]
+    users.names = {user for _, user in users.patterns}
+    for root, _ in store.imports:
+        users.names.update(root.names_in("users"))
+        for user in root.unchecked_children("users"):
+            if any("administrator" in tag.value for _, tag in walk([user.table.get("tags")])):
+                users.administrators.add(user.string("name"))
+    for root in store.boot_imports:
+        users.imported_vhosts.update(root.names_in("vhosts"))
+        for entry in (*root.unchecked_children("permissions"), *root.unchecked_children("topic_permissions")):
+            if (vhost_name := entry.unchecked("vhost")) is not None:
+                users.imported_permissions.append(vhost_name)
+    _read_passwords(store, users)
+    return users
 
 
 @dataclass(slots=True)
@@ -87,31 +112,6 @@ class RabbitUsers:
                 for declared, name in zip(key, (vhost, user), strict=True)
             ):
                 yield key
-
-
-def read_users(store: DefinitionStore) -> RabbitUsers:
-    """Return the users and permissions that the imports and API calls leave."""
-    users = RabbitUsers(creators=store.creators, has_permissions=store.lists("permissions"), secrets=store.secrets)
-    for vhost, entry in store.objects("permissions"):
-        patterns = {action: entry.unchecked(action) for action in ACTIONS}
-        users.patterns[vhost, entry.string("user")] = {**patterns, ACCESS: Token(".*", entry.at)}
-    for vhost, entry in store.objects("topic_permissions"):
-        patterns = {f"{action} {entry.string('exchange')}": entry.unchecked(action) for action in ACTIONS[:2]}
-        users.patterns.setdefault((vhost, entry.string("user")), {}).update(patterns)
-    users.with_placeholders = [key for key in users.patterns if unknown_names(" ".join(key))]
-    users.names = {user for _, user in users.patterns}
-    for root, _ in store.imports:
-        users.names.update(root.names_in("users"))
-        for user in root.unchecked_children("users"):
-            if any("administrator" in tag.value for _, tag in walk([user.table.get("tags")])):
-                users.administrators.add(user.string("name"))
-    for root in store.boot_imports:
-        users.imported_vhosts.update(root.names_in("vhosts"))
-        for entry in (*root.unchecked_children("permissions"), *root.unchecked_children("topic_permissions")):
-            if (vhost_name := entry.unchecked("vhost")) is not None:
-                users.imported_permissions.append(vhost_name)
-    _read_passwords(store, users)
-    return users
 
 
 def _read_passwords(store: DefinitionStore, users: RabbitUsers) -> None:

@@ -3,7 +3,7 @@
 A `RabbitmqCluster` becomes a `Pod`. Objects such as `Queue` and `Shovel` become API calls to that pod. If their cluster
 is declared elsewhere, a `Setup` collects the calls together with the cluster's address.
 
-Describes the pods of a ``RabbitmqCluster``, as the operator's ``statefulset.go`` and ``label.go`` build them.
+`pod_sets` describes the pods of a cluster, as the operator's ``statefulset.go`` and ``label.go`` build them.
 """
 
 from __future__ import annotations

@@ -1,12 +1,12 @@
-"""Reports what the RabbitMQ operators refuse when a resource is created.
+"""Reports the resources of the RabbitMQ operators that are refused, or that have no effect.
 
-A manifest does not state the operator's release, so the rules that only some releases have are left out.
+`operator_problems` reports what the operators refuse when a resource is created. A manifest does not state the
+operator's release, so the rules that only some releases have are left out.
 
-Reports a ``User`` of the Messaging Topology Operator that may open no virtual host (MOM830).
+`idle_user_problems` reports a ``User`` that may open no virtual host (MOM830).
 
-Finds the Messaging Topology Operator objects that misspell the name of a virtual host (MOM808).
-
-The operator creates no virtual host for an object, so the broker refuses the object.
+`misspelt_vhosts` finds the objects that misspell the name of a virtual host (MOM808). The operator creates no virtual
+host for an object, so the broker refuses the object.
 """
 
 from __future__ import annotations
@@ -40,6 +40,56 @@ _OTHER_GRANTS: Final = (
 def operator_problems(resource: KubernetesObject, cluster: KubernetesCluster) -> list[Problem]:
     """Return the problems of a resource with its schema, or else with the operator's rules."""
     return resource_problems("rabbitmq-operators", GROUP, resource, cluster, _refusals(resource, cluster))
+
+
+def idle_user_problems(users: Sequence[KubernetesObject], cluster: KubernetesCluster) -> Iterator[Problem]:
+    """Yield a warning for each user of one broker that has no tag and no ``Permission``, although another has one."""
+    own = cluster.of_kind("Permission", group=GROUP)
+    if len(users) < 2 or cluster.project.problems or not all(resource.is_exact for resource in (*users, *own)):
+        return
+    permissions = [resource.body for resource in own]
+    permissions += (listed.body for listed in listed_elsewhere(cluster, "Permission", f"{GROUP}/"))
+    idle = [user for user in users if not any(_may_grant(permission, user, cluster) for permission in permissions)]
+    if len(idle) in (0, len(users)) or inventory_of(cluster).mentions(_OTHER_GRANTS):
+        return
+    for user in idle:
+        # A tag opens the management API, which needs no permission.
+        if not user.spec.get("tags"):
+            name = user.name
+            message = phrase("user-without-permission", name=name.value)
+            advice = "add a `Permission` whose `userReference` names it, or remove the user"
+            problem = Problem("MOM830", name.span, message, advice, file=name.source.file, label="has no permission")
+            yield graded(problem, "something outside these files grants it one")
+
+
+def misspelt_vhosts(resources: Sequence[KubernetesObject]) -> dict[KubernetesObject, Problem]:
+    """Return an error for each object of one broker whose virtual host name is probably a typing error.
+
+    Such a name occurs only once, and closely resembles a name that several other objects use. A quite different name is
+    accepted, because that virtual host may be declared elsewhere.
+    """
+    names = {resource: name for resource in resources if (name := _vhost_of(resource))}
+    declared = {name.value: name for resource, name in names.items() if resource.kind == "Vhost"}
+    if any(map(unknown_names, declared)):
+        return {}
+    uses = Counter(name.value for name in names.values())
+    common = {name.value: name for name in names.values() if uses[name.value] > 1}
+    undeclared = [name for text, name in common.items() if text not in declared]
+    used = [name for text, name in declared.items() if text in common]
+    problems = {}
+    for resource, name in names.items():
+        if uses[name.value] > 1 or unknown_names(name.value):
+            continue
+        # Either the declaration misspells a name that several objects use, or one object misspells a declared name.
+        if resource.kind == "Vhost" and (meant := _meant(name, undeclared)):
+            message = phrase("declared-vhost-misspelt", written=name.value, meant=meant.value)
+            problems[resource] = _error(resource, name, message, meant)
+        elif resource.kind != "Vhost" and (meant := _meant(name, used)):
+            message = phrase(
+                "vhost-misspelt", kind=resource.kind, name=resource.name.value, written=name.value, meant=meant.value
+            )
+            problems[resource] = _error(resource, name, message, meant)
+    return problems
 
 
 def _refusals(resource: KubernetesObject, cluster: KubernetesCluster) -> Iterator[Refusal]:
@@ -80,26 +130,6 @@ def _routing_keys(spec: Table) -> Iterator[Refusal]:
         yield Refusal(spec.at["routingKeys"], phrase("keys-differ-from-partitions"), f"set `partitions: {len(keys)}`")
 
 
-def idle_user_problems(users: Sequence[KubernetesObject], cluster: KubernetesCluster) -> Iterator[Problem]:
-    """Yield a warning for each user of one broker that has no tag and no ``Permission``, although another has one."""
-    own = cluster.of_kind("Permission", group=GROUP)
-    if len(users) < 2 or cluster.project.problems or not all(resource.is_exact for resource in (*users, *own)):
-        return
-    permissions = [resource.body for resource in own]
-    permissions += (listed.body for listed in listed_elsewhere(cluster, "Permission", f"{GROUP}/"))
-    idle = [user for user in users if not any(_may_grant(permission, user, cluster) for permission in permissions)]
-    if len(idle) in (0, len(users)) or inventory_of(cluster).mentions(_OTHER_GRANTS):
-        return
-    for user in idle:
-        # A tag opens the management API, which needs no permission.
-        if not user.spec.get("tags"):
-            name = user.name
-            message = phrase("user-without-permission", name=name.value)
-            advice = "add a `Permission` whose `userReference` names it, or remove the user"
-            problem = Problem("MOM830", name.span, message, advice, file=name.source.file, label="has no permission")
-            yield graded(problem, "something outside these files grants it one")
-
-
 def _may_grant(permission: Table, user: KubernetesObject, cluster: KubernetesCluster) -> bool:
     """Return whether a ``Permission`` may name a user, by its resource or by the name in its Secret."""
     if reference := text_at(permission, "spec", "userReference", "name"):
@@ -110,36 +140,6 @@ def _may_grant(permission: Table, user: KubernetesObject, cluster: KubernetesClu
         return True
     is_encrypted = login.value.startswith("ENC[")
     return granted == login.value or is_encrypted or bool(unknown_names(f"{granted} {login.value}"))
-
-
-def misspelt_vhosts(resources: Sequence[KubernetesObject]) -> dict[KubernetesObject, Problem]:
-    """Return an error for each object of one broker whose virtual host name is probably a typing error.
-
-    Such a name occurs only once, and closely resembles a name that several other objects use. A quite different name is
-    accepted, because that virtual host may be declared elsewhere.
-    """
-    names = {resource: name for resource in resources if (name := _vhost_of(resource))}
-    declared = {name.value: name for resource, name in names.items() if resource.kind == "Vhost"}
-    if any(map(unknown_names, declared)):
-        return {}
-    uses = Counter(name.value for name in names.values())
-    common = {name.value: name for name in names.values() if uses[name.value] > 1}
-    undeclared = [name for text, name in common.items() if text not in declared]
-    used = [name for text, name in declared.items() if text in common]
-    problems = {}
-    for resource, name in names.items():
-        if uses[name.value] > 1 or unknown_names(name.value):
-            continue
-        # Either the declaration misspells a name that several objects use, or one object misspells a declared name.
-        if resource.kind == "Vhost" and (meant := _meant(name, undeclared)):
-            message = phrase("declared-vhost-misspelt", written=name.value, meant=meant.value)
-            problems[resource] = _error(resource, name, message, meant)
-        elif resource.kind != "Vhost" and (meant := _meant(name, used)):
-            message = phrase(
-                "vhost-misspelt", kind=resource.kind, name=resource.name.value, written=name.value, meant=meant.value
-            )
-            problems[resource] = _error(resource, name, message, meant)
-    return problems
 
 
 def _vhost_of(resource: KubernetesObject) -> Scalar | None:

@@ -1,6 +1,6 @@
-"""Collects the RabbitMQ resources of a root module into one set-up for each provider configuration.
+"""Translates the resources of the ``cyrilgdn/rabbitmq`` provider to the management API calls that it makes.
 
-Translates the resources of the ``cyrilgdn/rabbitmq`` provider to the management API calls that it makes.
+The calls of a root module form one set-up for each provider configuration.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Translates the objects of RabbitMQ's Messaging Topology Operator to the API calls that the operator makes.
 
-Finds the broker of each Messaging Topology Operator object, and reports references that name none (MOM808).
+`setup_of` finds the broker of each object. A reference that names no broker is reported (MOM808).
 """
 
 from __future__ import annotations
@@ -38,35 +38,6 @@ _KEY: Final = "rabbitmqClusterReference"
 _CLUSTER: Final = "RabbitmqCluster"
 
 
-class Kind(NamedTuple):
-    """The API path of a kind, with ``spec`` fields in braces. `fields` are the other fields that affect delivery."""
-
-    path: str
-    fields: str
-
-
-KINDS: Final = {
-    "Vhost": Kind("vhosts {name}", "defaultQueueType"),
-    "Exchange": Kind("exchanges {vhost} {name}", "type arguments"),
-    "SuperStream": Kind("exchanges {vhost} {name}", ""),
-    "Queue": Kind("queues {vhost} {name}", "type arguments durable autoDelete"),
-    "Binding": Kind("bindings {vhost} e {source} {destinationType} {destination}", "routingKey arguments"),
-    "Policy": Kind("policies {vhost} {name}", "pattern definition priority applyTo"),
-    "OperatorPolicy": Kind("operator-policies {vhost} {name}", "pattern definition priority applyTo"),
-    "Permission": Kind("permissions {vhost} {user}", ""),
-    "TopicPermission": Kind("topic-permissions {vhost} {user}", ""),
-    "Federation": Kind(
-        "parameters federation-upstream {vhost} {name}",
-        "maxHops exchange queue ackMode expires messageTTL queueType resourceCleanupMode",
-    ),
-    "Shovel": Kind(
-        "parameters shovel {vhost} {name}",
-        "ackMode deleteAfter srcDeleteAfter srcProtocol srcAddress srcQueue srcExchange srcExchangeKey "
-        "destProtocol destAddress destQueue destExchange destExchangeKey srcQueueArgs destQueueArgs",
-    ),
-}
-
-
 def requests_of(resource: KubernetesObject, cluster: KubernetesCluster) -> list[ApiRequest]:
     """Return the calls that create an object. Raise `Invalid` if it is malformed."""
     kind, spec = KINDS[resource.kind], resource.spec
@@ -99,6 +70,51 @@ def requests_of(resource: KubernetesObject, cluster: KubernetesCluster) -> list[
     method = "POST" if resource.kind == "Binding" else "PUT"
     request = ApiRequest(method, path, body, resource.name, tuple(causes.items()), user="", secrets=tuple(secrets))
     return [request, *(_partitions(resource, *path[1:]) if resource.kind == "SuperStream" else ())]
+
+
+def setup_of(resource: KubernetesObject, cluster: KubernetesCluster) -> Setup:
+    """Return an empty set-up for the broker that an object names. Raise `Invalid` if it names none."""
+    reference = resource.spec.table(_KEY)
+    secret = reference.table("connectionSecret").scalar("name")
+    name = reference.scalar("name") or secret
+    if name is None:
+        raise Invalid(resource.name, phrase("no-cluster-reference"))
+    namespace = reference.string("namespace") or resource.namespace
+    uri = secret and cluster.value("Secret", secret.value, namespace, "uri")
+    address = read_address(uri.value, TOP) if uri else None
+    if address and not address.unknown and "." in address.host:
+        return Setup(API, name, host=address.host, port=address.port)
+    service = address.host if address and address.host and not address.unknown else name.value
+    return _setup_at(name, service, namespace)
+
+
+class Kind(NamedTuple):
+    """The API path of a kind, with ``spec`` fields in braces. `fields` are the other fields that affect delivery."""
+
+    path: str
+    fields: str
+
+
+KINDS: Final = {
+    "Vhost": Kind("vhosts {name}", "defaultQueueType"),
+    "Exchange": Kind("exchanges {vhost} {name}", "type arguments"),
+    "SuperStream": Kind("exchanges {vhost} {name}", ""),
+    "Queue": Kind("queues {vhost} {name}", "type arguments durable autoDelete"),
+    "Binding": Kind("bindings {vhost} e {source} {destinationType} {destination}", "routingKey arguments"),
+    "Policy": Kind("policies {vhost} {name}", "pattern definition priority applyTo"),
+    "OperatorPolicy": Kind("operator-policies {vhost} {name}", "pattern definition priority applyTo"),
+    "Permission": Kind("permissions {vhost} {user}", ""),
+    "TopicPermission": Kind("topic-permissions {vhost} {user}", ""),
+    "Federation": Kind(
+        "parameters federation-upstream {vhost} {name}",
+        "maxHops exchange queue ackMode expires messageTTL queueType resourceCleanupMode",
+    ),
+    "Shovel": Kind(
+        "parameters shovel {vhost} {name}",
+        "ackMode deleteAfter srcDeleteAfter srcProtocol srcAddress srcQueue srcExchange srcExchangeKey "
+        "destProtocol destAddress destQueue destExchange destExchangeKey srcQueueArgs destQueueArgs",
+    ),
+}
 
 
 def user_requests(user: KubernetesObject, cluster: KubernetesCluster) -> list[ApiRequest]:
@@ -206,22 +222,6 @@ def _partitions(resource: KubernetesObject, vhost: Scalar, name: Scalar) -> Iter
         yield ApiRequest("PUT", (word("queues"), vhost, stream), table_of(type=word("stream")), name)
         path = (word("bindings"), vhost, word("e"), name, word("q"), stream)
         yield ApiRequest("POST", path, table_of(routing_key=key), name)
-
-
-def setup_of(resource: KubernetesObject, cluster: KubernetesCluster) -> Setup:
-    """Return an empty set-up for the broker that an object names. Raise `Invalid` if it names none."""
-    reference = resource.spec.table(_KEY)
-    secret = reference.table("connectionSecret").scalar("name")
-    name = reference.scalar("name") or secret
-    if name is None:
-        raise Invalid(resource.name, phrase("no-cluster-reference"))
-    namespace = reference.string("namespace") or resource.namespace
-    uri = secret and cluster.value("Secret", secret.value, namespace, "uri")
-    address = read_address(uri.value, TOP) if uri else None
-    if address and not address.unknown and "." in address.host:
-        return Setup(API, name, host=address.host, port=address.port)
-    service = address.host if address and address.host and not address.unknown else name.value
-    return _setup_at(name, service, namespace)
 
 
 def setup_elsewhere(resource: KubernetesObject, cluster: KubernetesCluster) -> Setup | None:

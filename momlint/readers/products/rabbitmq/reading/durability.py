@@ -1,6 +1,6 @@
 """Decides whether the messages of a federation link, a shovel or a queue's consumer survive an outage.
 
-Derives the guarantees of federation links and shovels from their settings.
+`link_guarantees` and `policy_guarantees` derive the guarantees of a link from its settings.
 """
 
 from __future__ import annotations

@@ -1,9 +1,9 @@
-"""Reports the policies and upstreams of a RabbitMQ virtual host that have no effect, or an undefined one.
-
-Creates the federation links that the policies of a RabbitMQ virtual host start.
+"""Creates the federation links that the policies of a RabbitMQ virtual host start.
 
 A policy selects exchanges or queues by name, and names upstreams. All exchanges that one upstream feeds share one
 `Federation` record, and so do all queues.
+
+`check_policies` reports the policies and upstreams that have no effect, or an undefined one.
 """
 
 from __future__ import annotations
@@ -32,6 +32,33 @@ from momlint.readers.products.rabbitmq.reading.uris import check_vhost_path, reg
 from momlint.readers.products.rabbitmq.syntax.json_objects import JsonObject
 from momlint.readers.products.rabbitmq.syntax.patterns import compile_pattern, example_names, respelt
 from momlint.source.placeholders import unknown_names
+
+
+def federate(broker: BrokerBuilder, vhost: Vhost) -> None:
+    """Add one link for the exchanges and one for the queues that each upstream feeds."""
+    objects = federable_objects(vhost)
+    matches = vhost.matches_of_policies(objects)
+    for policy in vhost.policies:
+        policy.upstreams = list(_upstreams(broker, vhost, policy))
+        if policy.upstreams and not matches[policy]:
+            policy.assumed = _run_time_objects(vhost, policy, is_open=rabbit(broker).definitions.open)
+    links: dict[tuple[What, Upstream], Federation | None] = {}
+    for policy, what, names in _federated(vhost, objects):
+        for upstream in policy.upstreams:
+            renamed = upstream.exchange if what == "exchange" else upstream.queue
+            if renamed and unknown_names(renamed.text) and names != [renamed.text]:
+                continue
+            if (what, upstream) not in links:
+                links[what, upstream] = _link(broker, vhost, what, upstream, policy)
+            if federation := links[what, upstream]:
+                links[what, upstream] = federation._replace(pairs=(*federation.pairs, *map(federation.pair, names)))
+    federations = [*filter(None, links.values())]
+    rabbit(broker).federations += federations
+    broker.routes += [federation.route for federation in federations]
+    used = {upstream.name for _, upstream in links}
+    for name, upstream in vhost.upstreams.items():
+        if name not in used and rabbit(broker).definitions.open:
+            register_uris(broker, upstream.uris)  # Another node of the cluster may have the policy.
 
 
 def check_policies(broker: BrokerBuilder, vhost: Vhost, used: Collection[str], *, has_links: bool) -> None:
@@ -231,33 +258,6 @@ def _check_override(
 
 def _replaces(winner: RabbitPolicy, policy: RabbitPolicy) -> bool:
     return winner.federates if policy.federates else policy.settings.keys() <= winner.settings.keys()
-
-
-def federate(broker: BrokerBuilder, vhost: Vhost) -> None:
-    """Add one link for the exchanges and one for the queues that each upstream feeds."""
-    objects = federable_objects(vhost)
-    matches = vhost.matches_of_policies(objects)
-    for policy in vhost.policies:
-        policy.upstreams = list(_upstreams(broker, vhost, policy))
-        if policy.upstreams and not matches[policy]:
-            policy.assumed = _run_time_objects(vhost, policy, is_open=rabbit(broker).definitions.open)
-    links: dict[tuple[What, Upstream], Federation | None] = {}
-    for policy, what, names in _federated(vhost, objects):
-        for upstream in policy.upstreams:
-            renamed = upstream.exchange if what == "exchange" else upstream.queue
-            if renamed and unknown_names(renamed.text) and names != [renamed.text]:
-                continue
-            if (what, upstream) not in links:
-                links[what, upstream] = _link(broker, vhost, what, upstream, policy)
-            if federation := links[what, upstream]:
-                links[what, upstream] = federation._replace(pairs=(*federation.pairs, *map(federation.pair, names)))
-    federations = [*filter(None, links.values())]
-    rabbit(broker).federations += federations
-    broker.routes += [federation.route for federation in federations]
-    used = {upstream.name for _, upstream in links}
-    for name, upstream in vhost.upstreams.items():
-        if name not in used and rabbit(broker).definitions.open:
-            register_uris(broker, upstream.uris)  # Another node of the cluster may have the policy.
 
 
 def federable_objects(vhost: Vhost) -> list[tuple[str, str]]:

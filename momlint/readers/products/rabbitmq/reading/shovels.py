@@ -1,6 +1,6 @@
-"""Reads the source and destination of each RabbitMQ shovel.
+"""Reads the source and destination of each RabbitMQ shovel, dynamic or static.
 
-Reads the static shovels of an Erlang configuration file, in the current format and in the one before 3.7.
+A static shovel is in an Erlang configuration file, in the current format or in the one before 3.7.
 """
 
 from __future__ import annotations
@@ -77,6 +77,32 @@ def read_shovel(broker: BrokerBuilder, vhost: Vhost, shovel: Shovel) -> None:
     )
     server.shovels.append(ShovelLink(source, target, route, republishes, shovel.name if shovel.declares else ""))
     broker.routes.append(route)
+
+
+def read_static_shovels(
+    broker: BrokerBuilder, file: File, context: ReaderContext, definitions: RabbitDefinitions
+) -> None:
+    """Add the shovels in `file` to `definitions`, in the form of dynamic shovels."""
+    text = read_text(file.data, file.name, latin1=True)[0]
+    if not has_static_shovels(text.text.encode()):
+        return
+    whole = Scalar(text.text, PackagingFile(file.name, text, folder_of(file.name)), 0, len(text.text))
+    document = JsonInput(broker, context.variables)
+    document.at(whole)
+    try:
+        plugin = properties(properties(parse_term(whole)).get("rabbitmq_shovel"))
+        if "shovels" not in plugin:
+            raise Invalid(whole._replace(end=0), phrase("misplaced-shovels"))
+    except Invalid as error:
+        broker.problems.append(replace(error.problem, help="correct the file; its static shovels are not checked"))
+        definitions.partial = True
+        return
+    document.is_unknown(document.token(plugin["shovels"]), "shovels")
+    checks = SettingChecks(broker, definitions)
+    for name, term in tagged(plugin["shovels"]):
+        if not document.is_unknown(document.token(term or name), "shovels"):
+            definitions.static_shovels.append(_shovel(name, properties(term), document, checks))
+    definitions.partial |= document.partial
 
 
 def shovel_route(
@@ -191,32 +217,6 @@ def _amqp10_end(
 
 def _refuse(broker: BrokerBuilder, shovel: Shovel, fault: str, help_: str) -> None:
     broker.report("MOM813", shovel.at, phrase("shovel-refused", shovel=shovel.name, fault=fault), help_)
-
-
-def read_static_shovels(
-    broker: BrokerBuilder, file: File, context: ReaderContext, definitions: RabbitDefinitions
-) -> None:
-    """Add the shovels in `file` to `definitions`, in the form of dynamic shovels."""
-    text = read_text(file.data, file.name, latin1=True)[0]
-    if not has_static_shovels(text.text.encode()):
-        return
-    whole = Scalar(text.text, PackagingFile(file.name, text, folder_of(file.name)), 0, len(text.text))
-    document = JsonInput(broker, context.variables)
-    document.at(whole)
-    try:
-        plugin = properties(properties(parse_term(whole)).get("rabbitmq_shovel"))
-        if "shovels" not in plugin:
-            raise Invalid(whole._replace(end=0), phrase("misplaced-shovels"))
-    except Invalid as error:
-        broker.problems.append(replace(error.problem, help="correct the file; its static shovels are not checked"))
-        definitions.partial = True
-        return
-    document.is_unknown(document.token(plugin["shovels"]), "shovels")
-    checks = SettingChecks(broker, definitions)
-    for name, term in tagged(plugin["shovels"]):
-        if not document.is_unknown(document.token(term or name), "shovels"):
-            definitions.static_shovels.append(_shovel(name, properties(term), document, checks))
-    definitions.partial |= document.partial
 
 
 def declare_at(vhost: Vhost, declared: Vhost, *, is_local: bool) -> None:

@@ -1,6 +1,6 @@
-"""Parses a RabbitMQ definitions file, which may be a template, into located values.
+"""Reads the JSON objects of definitions and API calls, fills their placeholders and reports the unknown ones.
 
-Reads the JSON objects of definitions and API calls, fills their placeholders and reports the unknown ones.
+`parse_file` parses a definitions file, which may be a template, into located values.
 """
 
 from __future__ import annotations

@@ -1,11 +1,9 @@
-"""Matches the patterns of permissions and policies, without comparing every pattern with every name.
-
-A *piece* is a substring of three characters. A pattern is compared only with the names that contain the rarest of the
-pieces that it requires.
-
-Compiles the regular expressions of policies and permissions, and finds names that they match.
+"""Compiles the regular expressions of policies and permissions, and finds names that they match.
 
 The patterns are untrusted input, so `safe_pattern` refuses those that could take exponential time.
+
+`PermissionNameIndex` and `PolicyPatternIndex` avoid comparing every pattern with every name. A *piece* is a substring
+of three characters. A pattern is compared only with the names that contain the rarest of the pieces that it requires.
 """
 
 from __future__ import annotations
@@ -54,6 +52,25 @@ _MAX_EXAMPLES: Final = 8
 _MAX_ALTERNATIVES: Final = 200
 #: The words of a pattern, after skipping its escapes, classes and counts.
 _LITERAL: Final = re.compile(r"\\.|\[[^]]*\]|\{[^}]*\}|([A-Za-z0-9]+)")
+
+
+def compile_pattern(broker: BrokerBuilder, pattern: Token) -> re.Pattern[str] | None:
+    """Compile a policy's regular expression. Return None if it is unknown, unsupported or could be very slow."""
+    text = pattern.text
+    if unknown_names(text):
+        return None  # Reading the value has reported it.
+    if text.startswith(("*", "+", "?")):
+        message = phrase("invalid-policy-pattern", pattern=text[:80])
+        broker.report("MOM813", pattern.at, message, "write `.*` to match any text")
+        return None
+    compiled = safe_pattern(text)
+    if compiled is None:
+        broker.incomplete(
+            pattern.at,
+            phrase("unsupported-policy-pattern", pattern=text[:80]),
+            "use at most three repetitions, and no nested repetitions, back references or POSIX classes",
+        )
+    return compiled
 
 
 class PermissionNameIndex:
@@ -135,25 +152,6 @@ def _required_pieces(pattern: str) -> set[str]:
     # Keep each required character. A line break replaces everything else, and so ends a run of required characters.
     text = "".join(atom[1] or atom[2] or anchors.get(atom[0], "\n") for atom in _REQUIRED.finditer(pattern))
     return {piece for run in text.split("\n") for piece in _pieces(re.sub("\0+", "\0", run))}
-
-
-def compile_pattern(broker: BrokerBuilder, pattern: Token) -> re.Pattern[str] | None:
-    """Compile a policy's regular expression. Return None if it is unknown, unsupported or could be very slow."""
-    text = pattern.text
-    if unknown_names(text):
-        return None  # Reading the value has reported it.
-    if text.startswith(("*", "+", "?")):
-        message = phrase("invalid-policy-pattern", pattern=text[:80])
-        broker.report("MOM813", pattern.at, message, "write `.*` to match any text")
-        return None
-    compiled = safe_pattern(text)
-    if compiled is None:
-        broker.incomplete(
-            pattern.at,
-            phrase("unsupported-policy-pattern", pattern=text[:80]),
-            "use at most three repetitions, and no nested repetitions, back references or POSIX classes",
-        )
-    return compiled
 
 
 @lru_cache(maxsize=1_000)

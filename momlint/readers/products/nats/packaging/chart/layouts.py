@@ -1,6 +1,6 @@
 """Derives the settings of links and streams from values, for chart versions 0.x and for 1.0 and later.
 
-Derives the folder of JetStream, and the claim that the chart mounts there, from values.
+A `FileStore` is the folder of JetStream, with the claim that the chart mounts there.
 """
 
 from __future__ import annotations
@@ -19,55 +19,6 @@ from momlint.source.values import Invalid, Scalar, Table, Value, rewritten, walk
 
 MAX_REPLICAS = 50
 _PORTS = {"leafnodes": "7422", "websocket": "8080", "mqtt": "1883", "cluster": "6222", "gateway": "7222"}
-
-
-class FileStore(NamedTuple):
-    """The ``store_dir`` that the chart writes, if any, and the volumes of the server, or None if they are unknown."""
-
-    folder: Scalar | None = None
-    volumes: tuple[Volume, ...] | None = None
-    fixed_values: FixedValues | None = None
-
-
-class Servers(NamedTuple):
-    """A StatefulSet of servers. `headless` is the Service that names its pods. `prefix` starts each server's name."""
-
-    config: Table
-    name: str
-    replicas: int
-    service: str
-    headless: str
-    prefix: str
-    domain: str
-    file_store: FileStore
-    size_setting: Scalar | None = None
-    #: The ``enabled`` that switches off the leaf node remotes or the gateways in the values.
-    link_switch: Scalar | None = None
-
-
-def is_current(values: Table) -> bool:
-    """Return whether values have the layout of chart 1.0 and later."""
-    config = values.get("config")
-    if not isinstance(config, Table):
-        return False
-    known = {*_PORTS, "jetstream", "nats", "monitor", "profiling", "resolver", "serverNamePrefix", "merge", "patch"}
-    has_section = (
-        "merge" in config or "patch" in config or _has(config, "cluster leafnodes gateway jetstream", "enabled merge")
-    )
-    return has_section and len(config.keys() & known) > len(config.keys() - known)
-
-
-def is_legacy(values: Table) -> bool:
-    """Return whether values have the layout of chart 0.x."""
-    is_cluster = _has(values, "cluster", "replicas") and (
-        "natsbox" in values or _has(values, "nats", "image jetstream")
-    )
-    return is_cluster or _has(values, "leafnodes", "enabled remotes") or _has(values, "gateway", "gateways")
-
-
-def _has(values: Table, sections: str, keys: str) -> bool:
-    """Return whether one of the `sections` has one of the `keys`. Both are lists of names that spaces separate."""
-    return any(isinstance(table, Table) and table.keys() & keys.split() for table in map(values.get, sections.split()))
 
 
 def current(values: Table, full_name: str, namespace: str, at: Scalar) -> Servers:
@@ -117,41 +68,6 @@ def current(values: Table, full_name: str, namespace: str, at: Scalar) -> Server
         domain=domain,
         file_store=store,
     )
-
-
-def _tls(values: Table, listener: str) -> Table:
-    """Return the ``tls`` entry of a listener, if it has one."""
-    options = section(values, f"config.{listener}.tls")
-    if not is_on(options):
-        return Table()
-    at, files = section(values, f"config.{listener}").at["tls"], {}
-    if options.get("secretName"):
-        folder = options.string("dir").rstrip("/") or f"/etc/nats-certs/{listener}"
-        files["cert_file"] = f"{folder}/{options.string('cert') or 'tls.crt'}"
-        files["key_file"] = f"{folder}/{options.string('key') or 'tls.key'}"
-    if is_on(authority := values.table("tlsCA")):
-        folder = authority.string("dir").rstrip("/") or "/etc/nats-ca-cert"
-        files["ca_file"] = f"{folder}/{authority.string('key') or 'ca.crt'}"
-    return build(at, tls=customised(build(at, **files), options))
-
-
-def service_ports(values: Table) -> dict[int, int]:
-    """Return the server's port for each port of the Service of chart 1.0 and later, or nothing if they are unknown."""
-    service, config = values.table("service"), values.table("config")
-    changes_ports = service.get("patch") or pick(section(service, "merge.spec"), "ports", "clusterIP")
-    if changes_ports or service.string("enabled") == "false":
-        return {}
-    ports = {}
-    for key, default in {"nats": "4222", **_PORTS}.items():
-        entry = section(service, f"ports.{key}")
-        is_exposed = is_on(entry) if "enabled" in entry else key not in ("cluster", "gateway")
-        if is_exposed and (key == "nats" or is_on(config.table(key))):
-            bound = config.table(key).string("port") or default
-            port, target = number(entry.string("port") or bound), number(bound)
-            if port is None or target is None:
-                return {}
-            ports[port] = target
-    return ports
 
 
 def legacy(values: Table, name: str, namespace: str, at: Scalar, chart: str, version: Version) -> Servers:
@@ -209,6 +125,90 @@ def legacy(values: Table, name: str, namespace: str, at: Scalar, chart: str, ver
         domain=domain,
         file_store=store,
     )
+
+
+class FileStore(NamedTuple):
+    """The ``store_dir`` that the chart writes, if any, and the volumes of the server, or None if they are unknown."""
+
+    folder: Scalar | None = None
+    volumes: tuple[Volume, ...] | None = None
+    fixed_values: FixedValues | None = None
+
+
+class Servers(NamedTuple):
+    """A StatefulSet of servers. `headless` is the Service that names its pods. `prefix` starts each server's name."""
+
+    config: Table
+    name: str
+    replicas: int
+    service: str
+    headless: str
+    prefix: str
+    domain: str
+    file_store: FileStore
+    size_setting: Scalar | None = None
+    #: The ``enabled`` that switches off the leaf node remotes or the gateways in the values.
+    link_switch: Scalar | None = None
+
+
+def is_current(values: Table) -> bool:
+    """Return whether values have the layout of chart 1.0 and later."""
+    config = values.get("config")
+    if not isinstance(config, Table):
+        return False
+    known = {*_PORTS, "jetstream", "nats", "monitor", "profiling", "resolver", "serverNamePrefix", "merge", "patch"}
+    has_section = (
+        "merge" in config or "patch" in config or _has(config, "cluster leafnodes gateway jetstream", "enabled merge")
+    )
+    return has_section and len(config.keys() & known) > len(config.keys() - known)
+
+
+def is_legacy(values: Table) -> bool:
+    """Return whether values have the layout of chart 0.x."""
+    is_cluster = _has(values, "cluster", "replicas") and (
+        "natsbox" in values or _has(values, "nats", "image jetstream")
+    )
+    return is_cluster or _has(values, "leafnodes", "enabled remotes") or _has(values, "gateway", "gateways")
+
+
+def _has(values: Table, sections: str, keys: str) -> bool:
+    """Return whether one of the `sections` has one of the `keys`. Both are lists of names that spaces separate."""
+    return any(isinstance(table, Table) and table.keys() & keys.split() for table in map(values.get, sections.split()))
+
+
+def _tls(values: Table, listener: str) -> Table:
+    """Return the ``tls`` entry of a listener, if it has one."""
+    options = section(values, f"config.{listener}.tls")
+    if not is_on(options):
+        return Table()
+    at, files = section(values, f"config.{listener}").at["tls"], {}
+    if options.get("secretName"):
+        folder = options.string("dir").rstrip("/") or f"/etc/nats-certs/{listener}"
+        files["cert_file"] = f"{folder}/{options.string('cert') or 'tls.crt'}"
+        files["key_file"] = f"{folder}/{options.string('key') or 'tls.key'}"
+    if is_on(authority := values.table("tlsCA")):
+        folder = authority.string("dir").rstrip("/") or "/etc/nats-ca-cert"
+        files["ca_file"] = f"{folder}/{authority.string('key') or 'ca.crt'}"
+    return build(at, tls=customised(build(at, **files), options))
+
+
+def service_ports(values: Table) -> dict[int, int]:
+    """Return the server's port for each port of the Service of chart 1.0 and later, or nothing if they are unknown."""
+    service, config = values.table("service"), values.table("config")
+    changes_ports = service.get("patch") or pick(section(service, "merge.spec"), "ports", "clusterIP")
+    if changes_ports or service.string("enabled") == "false":
+        return {}
+    ports = {}
+    for key, default in {"nats": "4222", **_PORTS}.items():
+        entry = section(service, f"ports.{key}")
+        is_exposed = is_on(entry) if "enabled" in entry else key not in ("cluster", "gateway")
+        if is_exposed and (key == "nats" or is_on(config.table(key))):
+            bound = config.table(key).string("port") or default
+            port, target = number(entry.string("port") or bound), number(bound)
+            if port is None or target is None:
+                return {}
+            ports[port] = target
+    return ports
 
 
 def _legacy_remote(remote: Table) -> Table:

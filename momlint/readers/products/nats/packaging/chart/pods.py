@@ -1,8 +1,7 @@
-"""Builds the pods of one release of the NATS chart.
+"""Builds the pods and budgets of one release of the NATS chart, as its ``pod-template.yaml`` and ``_helpers.tpl`` do.
 
-Reads the Services in the chart's ``extraResources``, and reports other entries that may affect routing.
-
-Describes the pods and budgets of the NATS chart, as its ``pod-template.yaml`` and ``_helpers.tpl`` build them.
+`read_extra_resources` reads the Services in the chart's ``extraResources``, and reports other entries that may affect
+routing.
 """
 
 from __future__ import annotations
@@ -52,41 +51,6 @@ _LINK_PORTS = ("leafnodes", "cluster", "gateway", "websocket", "mqtt")
 _INSTANCE: Final = "app.kubernetes.io/instance"
 
 
-class NatsRelease(NamedTuple):
-    """An installation of the chart. `chart` is its name or alias. `version` may be a range, or empty."""
-
-    name: str
-    namespace: str
-    values: Table
-    chart: str = "nats"
-    version: str = ""
-    #: Whether the repository states the release, and has no further values for it.
-    has_all_values: bool = False
-
-    @property
-    def is_legacy(self) -> bool:
-        """Return whether the chart is older than 1.0."""
-        major = re.match(r"[\^~=v ]*([0-9]+)\.", self.version)
-        return major[1] == "0" if major else "config" not in self.values
-
-    @property
-    def is_whole(self) -> bool:
-        """Return whether the derived configuration has all logins, TLS settings and ports of the rendered one."""
-        if self.is_legacy or not self.has_all_values:
-            return False
-        return not any(_UNMODELLED.match(".".join(path)) for path, _ in walk(self.values))
-
-    def servers(self, at: Scalar) -> layouts.Servers:
-        """Return the release's servers. Raise `Invalid` for malformed values."""
-        values = self.values
-        chart = values.string("nameOverride") or self.chart
-        name = values.string("fullnameOverride") or (self.name if chart in self.name else f"{self.name}-{chart}")
-        name, namespace = name[:63].removesuffix("-"), values.string("namespaceOverride") or self.namespace
-        if self.is_legacy:
-            return layouts.legacy(values, name, namespace, at, chart, parse_version(self.version.lstrip("^~= "), ""))
-        return layouts.current(values, name, namespace, at)
-
-
 def read_pods(release: NatsRelease, owner: KubernetesObject, problems: list[Problem]) -> list[Pod]:
     """Read a release as one pod for each replica, and report the values that are not read in `problems`."""
     at, values = owner.name, release.values
@@ -127,6 +91,41 @@ def read_pods(release: NatsRelease, owner: KubernetesObject, problems: list[Prob
                 pod.service_ports = {servers.service: ports}
         pods.append(pod)
     return pods
+
+
+class NatsRelease(NamedTuple):
+    """An installation of the chart. `chart` is its name or alias. `version` may be a range, or empty."""
+
+    name: str
+    namespace: str
+    values: Table
+    chart: str = "nats"
+    version: str = ""
+    #: Whether the repository states the release, and has no further values for it.
+    has_all_values: bool = False
+
+    @property
+    def is_legacy(self) -> bool:
+        """Return whether the chart is older than 1.0."""
+        major = re.match(r"[\^~=v ]*([0-9]+)\.", self.version)
+        return major[1] == "0" if major else "config" not in self.values
+
+    @property
+    def is_whole(self) -> bool:
+        """Return whether the derived configuration has all logins, TLS settings and ports of the rendered one."""
+        if self.is_legacy or not self.has_all_values:
+            return False
+        return not any(_UNMODELLED.match(".".join(path)) for path, _ in walk(self.values))
+
+    def servers(self, at: Scalar) -> layouts.Servers:
+        """Return the release's servers. Raise `Invalid` for malformed values."""
+        values = self.values
+        chart = values.string("nameOverride") or self.chart
+        name = values.string("fullnameOverride") or (self.name if chart in self.name else f"{self.name}-{chart}")
+        name, namespace = name[:63].removesuffix("-"), values.string("namespaceOverride") or self.namespace
+        if self.is_legacy:
+            return layouts.legacy(values, name, namespace, at, chart, parse_version(self.version.lstrip("^~= "), ""))
+        return layouts.current(values, name, namespace, at)
 
 
 def _image(values: Table) -> str:

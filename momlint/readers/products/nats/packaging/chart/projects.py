@@ -4,9 +4,8 @@ Each values file becomes a `Project`. A file for one environment, such as ``valu
 project of its base file. `_Reader` merges the values as Helm does, and describes each release as a ``HelmRelease`` for
 the Kubernetes reader.
 
-Finds the release name and namespace of a values file, which the file itself does not state.
-
-Applies the ``--set`` options of a ``helm`` command to a release's values.
+A values file does not state its release name and namespace, so `installation_of` finds them. `apply_options` applies
+the ``--set`` options of a ``helm`` command to the values.
 """
 
 from __future__ import annotations
