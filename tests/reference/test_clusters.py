@@ -200,6 +200,7 @@ def test_a_specification_needs_the_queue_of_each_route_of_its_message(replicas, 
 @pytest.mark.parametrize("name", ["copies-share-a-zone", "meta-group", "one-path"])
 def test_z3_refutes_a_wrong_count_of_copies(name, monkeypatch):
     monkeypatch.setattr("momlint.prove.bridged.stores.routes.stopping_failure", lambda *_: None)
+    monkeypatch.setattr("momlint.prove.bridged.stores.availability.stopping_failure", lambda *_: None)
     monkeypatch.setattr("momlint.prove.bridged.durability.acknowledged.stopping_failure", lambda *_: None)
     design, _ = EXAMPLES[name]
     assert [finding.code for finding in check(design).findings if finding.severity != "note"] == ["MOM902"]

@@ -78,7 +78,7 @@ def test_publications_are_complete_and_narrow_the_claim(output):
 
 
 def test_a_search_that_exceeds_its_limit_narrows_the_claim(output, monkeypatch):
-    monkeypatch.setattr("momlint.rules.bridged.failures.stage.limited", lambda *_: None)
+    monkeypatch.setattr("momlint.rules.bridged.failures.undeclared_loops.limited", lambda *_: None)
     text = output(CLOSED)
     assert "\n  No declared publication loops. " in text
     assert "Not covered:\n  Topics that the file does not declare may loop." in text

@@ -9,7 +9,7 @@ import pytest
 
 from momlint.model.facts.stores import StoreSetting
 from momlint.model.topology.resolved import Tolerate
-from momlint.prove.bridged.stores import routes
+from momlint.prove.bridged.stores import availability
 from momlint.prove.bridged.stores.stalled_routes import StalledRouteSearch
 from momlint.prove.stores.outages import choices
 from momlint.run.workers.bridged_jobs import CheckTrials
@@ -209,7 +209,7 @@ def test_routes_are_searched_only_if_a_store_can_stop_and_once_for_members_that_
 
 
 def test_a_disagreement_with_the_solver_is_a_bug(monkeypatch) -> None:
-    monkeypatch.setattr(routes, "stopping_failure", lambda *_: None)
+    monkeypatch.setattr(availability, "stopping_failure", lambda *_: None)
     network = alone(cluster("a", 3, store("q", 2)))
     assert [draft.code for draft in network.check()[1].verdicts] == ["MOM902"]
     assert not network.check(engine="graph")[1].verdicts

@@ -58,7 +58,8 @@ class Bases:
         self, outcomes: Outcomes, colours: Sequence[Scenario], survival: Survival, failovers: FailoverSearch
     ) -> None:
         self._outcomes, self._colours, self._survival, self._failovers = outcomes, colours, survival, failovers
-        self._kept = 0
+        self._results: dict[tuple[_Base, _Question], _Result] = {}
+        self._kept_chains: dict[_Base, _Chains] = {}
         #: The base that was checked last. Its checks share the topology that it leaves, and its chains of links.
         self._latest: tuple[_Base, RequiredPublishers] | None = None
         self._screened: dict[str, ScreenedColour] = {}
@@ -123,7 +124,7 @@ class Bases:
         The queries count for the first colour of the base, so that the totals do not depend on who checks a colour.
         """
         assert scenario.colour is not None
-        result = base.results.get(question)
+        result = self._results.get((base, question))
         if result is None:
             timeouts = self._outcomes.limits.timeouts
             with counting_apart(self._outcomes) as queries:
@@ -134,7 +135,7 @@ class Bases:
                     result = _Result(self._survival.may_violate(required), queries)
             # A worker forgets which requirements were overdue, so it must not keep a result that omits them.
             if self._outcomes.limits.timeouts == timeouts:
-                base.results[question] = result
+                self._results[base, question] = result
         if scenario.colour.name == next(iter(base.leaves)):
             self._outcomes.queries.add(result.queries)
         return result.value
@@ -149,14 +150,14 @@ class Bases:
         """Return the exemptions of a colour. Only the routes of its leaves and those that its base breaks are read."""
         assert scenario.colour is not None
         leaves, all_routes = base.leaves[scenario.colour.name], self._survival.all_routes
-        if base.chains is None and self._kept < _MAX_KEPT:
-            base.chains = self._chains(base, self._required(base, scenario))
-            self._kept += 1
-        if base.chains is None or not base.chains.passable.isdisjoint(leaves):
+        chains = self._kept_chains.get(base)
+        if chains is None and len(self._kept_chains) < _MAX_KEPT:
+            chains = self._kept_chains[base] = self._chains(base, self._required(base, scenario))
+        if chains is None or not chains.passable.isdisjoint(leaves):
             exemptions = ScenarioExemptions(scenario)
             return exemptions, exemptions.count(all_routes)
-        exemptions = ScenarioExemptions(scenario, _SourcesWithout(base.chains.sources, leaves))
-        positions = set(base.chains.broken).union(*(self._routes_at[leaf] for leaf in leaves))
+        exemptions = ScenarioExemptions(scenario, _SourcesWithout(chains.sources, leaves))
+        positions = set(chains.broken).union(*(self._routes_at[leaf] for leaf in leaves))
         selected = ((all_routes[number], all_routes[number].subscribers[end]) for number, end in sorted(positions))
         return exemptions, exemptions.count_among(selected)
 
@@ -248,14 +249,12 @@ class _Chains(NamedTuple):
     passable: set[int]
 
 
-@dataclass
+@dataclass(frozen=True, eq=False)
 class _Base:
     """The failures that some colours share. `leaves` holds the further brokers that fail in each of those colours."""
 
     failed: tuple[FailureUnit, ...]
     leaves: dict[str, frozenset[int]] = field(default_factory=dict)
-    results: dict[_Question, _Result] = field(default_factory=dict)
-    chains: _Chains | None = None
 
 
 class _SourcesWithout(dict[int, int]):

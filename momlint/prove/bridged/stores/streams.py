@@ -91,7 +91,7 @@ class StreamLayout:
             self._add_origins()
             self._add_routes([ends for ends in routes if self._stores.subject_of(ends.requirement)])
         for copy in self._copies.values():
-            self._add_sources(copy)
+            copy.streams = [*self._add_sources(copy)]
         for stream, name in renamed(self.streams, self.net.names).items():
             stream.name = name
         self.readings = [reading for key in self._offers for reading in self._readings(*key)]
@@ -158,7 +158,7 @@ class StreamLayout:
             for origin in stored.origins:
                 home = self.net.numbers[origin.brokers[0]]
                 copy = self._origins[stored, origin] = _Copy(HeldStream(home, by_name[origin.entry], origin), None)
-                self._add_stream(copy, stored, home)
+                copy.streams.append(self._add_stream(copy, stored, home))
             self._add_denials(stored, self.normal)
 
     def _add_stream(self, copy: _Copy, stored: StoredSubject, home: int) -> Stream:
@@ -167,7 +167,6 @@ class StreamLayout:
         parts = [token_of(stored.subject).upper(), *(token_of(self.net.names[place]) for place in places)]
         replicas = _replicas_at(self._clusters.get(broker), entry)
         stream = Stream(self._names.take("_".join(parts)), broker, home, stored, entry, replicas)
-        copy.streams.append(stream)
         self.streams.append(stream)
         return stream
 
@@ -274,14 +273,15 @@ class StreamLayout:
                         Writing(publisher, ends.filter, origin, self._with_detours(hops, None, routes))
                     )
 
-    def _add_sources(self, copy: _Copy) -> None:
-        """Give a copy its streams. One stream would store a message once for each of its filters that matches."""
+    def _add_sources(self, copy: _Copy) -> Iterator[Stream]:
+        """Yield the streams of a copy. One stream would store a message once for each of its filters that matches."""
         assert copy.upstream is not None
         for filters in _disjoint_groups(widest(copy.filters)):
             first = copy.upstream.streams[0]
             stream = self._add_stream(copy, first.stored, first.home)
             for text in filters:
                 stream.sources.append(Source(copy.upstream.stream_with(text), text, copy.hops, copy.is_usual))
+            yield stream
 
     def _readings(self, broker: int, subscription: str, origin: _Copy) -> Iterator[Reading]:
         """Yield the consumers for the messages of one origin.

@@ -19,7 +19,6 @@ from momlint.prove.bridged.reductions import topics
 from momlint.prove.interface import FleetServices
 from momlint.rules.bridged.analyser import check_only_requirements
 from momlint.rules.bridged.deliveries import obstacles
-from momlint.rules.bridged.failures import lost_routes
 from momlint.rules.bridged.filters import dead_filters
 from tests.prove.bridged.engines import in_normal_operation, single_points, topology_of
 from tests.prove.bridged.requirements.expected import Stage, code_of
@@ -86,7 +85,7 @@ def test_indexed_classes_and_shared_failures_agree_with_the_walker(monkeypatch: 
     monkeypatch.setattr(single_failures, "SHARE_FROM", 0)
     # Advise on every entry and every failure.
     monkeypatch.setattr(single_failures, "_advised", lambda outcomes: outcomes.listed.required)
-    monkeypatch.setattr(lost_routes, "may_fail", lambda *_: False)
+    monkeypatch.setattr(single_failures, "may_fail", lambda *_: False)
     monkeypatch.setattr(obstacles, "MAX_COPIES", 50)
     applied = Counter[str]()
     for seed in SEEDS:
