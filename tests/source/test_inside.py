@@ -8,7 +8,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from momlint.findings import Position, Span
-from momlint.source import ScalarNode, read_source, yaml_nodes
+from momlint.source import ScalarNode, inside, read_source
 from tests.support.budget import SCALE
 
 
@@ -58,12 +58,12 @@ def test_a_part_is_found(text: str, part: str, place: tuple[int, int, int]) -> N
     node, lines = scalar(text)
     start = node.text.index(part)
     line, first, last = place
-    assert yaml_nodes(node, lines, start, start + len(part)) == Span(Position(line, first), Position(line, last))
+    assert inside(node, lines, start, start + len(part)) == Span(Position(line, first), Position(line, last))
 
 
 def test_a_part_over_two_lines() -> None:
     node, lines = scalar("a: >\n  one\n  two\n")
-    assert yaml_nodes(node, lines, 0, 7) == Span(Position(2, 3), Position(3, 6))
+    assert inside(node, lines, 0, 7) == Span(Position(2, 3), Position(3, 6))
 
 
 @pytest.mark.parametrize(
@@ -77,13 +77,13 @@ def test_a_part_over_two_lines() -> None:
 )
 def test_white_space_has_no_width(text: str, start: int, end: int, place: tuple[int, int]) -> None:
     node, lines = scalar(text)
-    assert yaml_nodes(node, lines, start, end) == Span(Position(*place), Position(*place))
+    assert inside(node, lines, start, end) == Span(Position(*place), Position(*place))
 
 
 @pytest.mark.parametrize("text", ["a: ''", "a: ' '", 'a: "bell \\a two"'])
 def test_unknown_position_returns_none(text: str) -> None:
     node, lines = scalar(text)
-    assert yaml_nodes(node, lines, 0, 1) is None
+    assert inside(node, lines, 0, 1) is None
 
 
 @given(
@@ -102,7 +102,7 @@ def test_every_word_is_found_where_pyyaml_wrote_it(
     assert node.text.rstrip("\n") == text
     number = data.draw(st.integers(0, len(words) - 1))
     start = len(" ".join([*words[:number], ""]))
-    span = yaml_nodes(node, lines, start, start + len(words[number]))
+    span = inside(node, lines, start, start + len(words[number]))
     assert span is not None
     found = written(lines, span)
     plain = found.replace("''", "'") if style == "'" else found.replace('\\"', '"').replace("\\\\", "\\")

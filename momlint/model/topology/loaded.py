@@ -23,7 +23,7 @@ from momlint.model.topology.resolved import Broker, Topology
 from momlint.model.topology.rows import USED_BY_ENTRY
 from momlint.model.topology.short_forms.origins import Origins
 from momlint.model.topology.validation.validate import ValidatedDocument
-from momlint.source import Document, ScalarNode, Source, yaml_nodes
+from momlint.source import Document, ScalarNode, Source, inside
 
 if TYPE_CHECKING:
     from momlint.model.facts.durability import LinkDurability
@@ -123,7 +123,7 @@ class LoadedTopology:
         span = located.span
         node = document.find(place.path) if place.within is not None else None
         if place.within is not None and isinstance(node, ScalarNode):
-            span = yaml_nodes(node, source.lines, *place.within) or span
+            span = inside(node, source.lines, *place.within) or span
         return source.file, span, tuple(located.via)
 
     def locate_written(self, place: Place) -> tuple[str, Span] | None:

@@ -43,7 +43,7 @@ from momlint.model.topology.resolution.links import endpoint_splits
 from momlint.model.topology.resolved import Broker, Colour, Group, Link, Topic, Topology
 from momlint.model.topology.spellings import WRITTEN_SCENARIO_PATHS
 from momlint.model.topology.tolerated import FailureLimit
-from momlint.source import MappingNode, Node, SequenceNode, yaml_nodes
+from momlint.source import MappingNode, Node, SequenceNode, inside
 from momlint.source.patching import Patches, Unpatchable
 from momlint.source.quoting import yaml_name
 from momlint.source.yaml_nodes import ScalarNode
@@ -584,7 +584,7 @@ class _Names:
         *,
         in_formula: bool = False,
     ) -> Iterator[NameOccurrence]:
-        span = yaml_nodes(node, lines, *within)
+        span = inside(node, lines, *within)
         if span is not None:
             name = node.text[slice(*within)]
             yield NameOccurrence(kind, name, file, span, node, within, in_formula=in_formula)
