@@ -5,7 +5,7 @@ severity: warning
 since: "0.3.0"
 file: cluster.yaml
 reported_by:
-  - readers/formats/kubernetes/placement/missed_members.py
+  - readers/formats/kubernetes/placement/selectors.py
 verdict:
   fault: configuration error
   unaffected: The proof for machines, zones and drains already leaves out a rule that selects no pod.

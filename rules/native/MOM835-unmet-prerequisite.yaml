@@ -7,7 +7,7 @@ file: compose.yaml
 reported_by:
   - readers/checks/find_unreachable_ports.py
   - readers/checks/hops/starting.py
-  - readers/formats/kubernetes/admission/member_names.py
+  - readers/formats/kubernetes/admission/brokers.py
   - readers/products/rabbitmq/clustering/forming.py
 traits:
   may_repeat_broken_connection: true

@@ -8,13 +8,12 @@ from dataclasses import dataclass, replace
 from typing import Final
 
 from momlint.readers.formats.filesystem import FixedValues
-from momlint.readers.formats.kubernetes.charts.values import ChartValues
-from momlint.readers.formats.kubernetes.charts.workloads import CHART_LABELS
+from momlint.readers.formats.kubernetes.charts.adapters import CHART_LABELS, ChartValues
+from momlint.readers.formats.kubernetes.model.cluster import HOSTNAME, REQUIRED, Budget, PodSet
 from momlint.readers.formats.kubernetes.model.mappings import build, merged, pick
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, labels, tables
-from momlint.readers.formats.kubernetes.model.pod_sets import HOSTNAME, REQUIRED, Budget, PodSet
 from momlint.readers.formats.kubernetes.placement.budgets import generated_budget
-from momlint.readers.formats.kubernetes.placement.workload_sets import workload_set
+from momlint.readers.formats.kubernetes.placement.selectors import workload_set
 from momlint.source.credentials import mark_written
 from momlint.source.values import Scalar, Table, rewritten, text_at
 

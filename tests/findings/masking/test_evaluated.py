@@ -10,7 +10,7 @@ import pytest
 from momlint.checking import FileResult, Options, merge
 from momlint.cli import main
 from momlint.findings.masking import mask_lines
-from momlint.readers.formats.kubernetes.rendering.errors import reason
+from momlint.readers.formats.kubernetes.rendering.programs import masked_reason
 from momlint.run.workers.files import without_unused_sources
 from momlint.source.credentials import mark
 from momlint.source.decoding import Text
@@ -81,4 +81,4 @@ def test_marks_of_a_deployment_without_findings_apply_to_the_others(order: int) 
     ],
 )
 def test_a_renderer_error_keeps_only_harmless_words(message: str, shown: str) -> None:
-    assert reason(f"Error: {message}", {"values.yaml": b"password: template\n"}) == shown
+    assert masked_reason(f"Error: {message}", {"values.yaml": b"password: template\n"}) == shown

@@ -14,7 +14,7 @@ import pytest
 
 from momlint.base.spelling import is_near
 from momlint.readers.formats.allow_lists import allow_lists
-from momlint.readers.formats.kubernetes.admission import shapes
+from momlint.readers.formats.kubernetes.admission import review
 
 KUBERNETES = {
     "workload": "DeploymentSpec StatefulSetSpec DaemonSetSpec ReplicaSetSpec ReplicationControllerSpec "
@@ -69,7 +69,7 @@ def test_kubernetes_fields(section):
 
 def mistaken_fields(type_name, node, definitions):
     """Yield each validated field that does not exist, and each real field that would count as a misspelling."""
-    fields, real = shapes.schema().mappings.get(type_name, {}), properties(node, definitions)
+    fields, real = review.schema().mappings.get(type_name, {}), properties(node, definitions)
     if real:  # A mapping of quantities has no fixed fields.
         yield from fields.keys() - real.keys()
     yield from (key for key in real.keys() - fields.keys() if any(is_near(key, field, 1) for field in fields))
@@ -78,7 +78,7 @@ def mistaken_fields(type_name, node, definitions):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("kind", shapes.schema().versions)
+@pytest.mark.parametrize("kind", review.schema().versions)
 def test_validated_kubernetes_fields(kind):
     root = schema("kubernetes_validate/*/v*-local/_definitions.json")
     definitions = root.get("definitions") or root["$defs"]

@@ -4,7 +4,7 @@ import pytest
 
 from momlint.readers.formats import ecs as ecs_format
 from momlint.readers.formats.distributions import Distributions
-from momlint.readers.formats.kubernetes.parsing import screening
+from momlint.readers.formats.kubernetes.parsing import manifests
 from momlint.readers.formats.terraform import roots
 from momlint.readers.products import identification
 from tests.readers.inputs.packagings.workloads import (
@@ -122,7 +122,7 @@ def test_the_keyword_filters_change_no_report(name, monkeypatch):
     filtered = run(*arguments)
     monkeypatch.setattr(identification, "_may_be_configured", lambda *_: True)
     monkeypatch.setattr(Distributions, "may_concern", lambda *_: True)
-    monkeypatch.setattr(screening, "_has_broker_image", lambda *_: True)
+    monkeypatch.setattr(manifests, "_has_broker_image", lambda *_: True)
     monkeypatch.setattr(ecs_format, "mentions_broker", lambda *_: True)
     monkeypatch.setattr(roots, "keywords_of", lambda _: [b""])
     assert run(*arguments) == filtered

@@ -9,9 +9,8 @@ from typing import Final
 
 from momlint.readers.formats.guesses import GuessKind
 from momlint.readers.formats.helm.charts import Chart, Dependency
-from momlint.readers.formats.helm.release_values import values_of
-from momlint.readers.formats.helm.releases import HelmChartRelease
-from momlint.readers.formats.kubernetes.charts.sources import release_object
+from momlint.readers.formats.helm.releases import HelmChartRelease, values_of
+from momlint.readers.formats.kubernetes.charts.releases import release_object
 from momlint.readers.formats.kubernetes.discovery.gitops import known
 from momlint.readers.formats.kubernetes.discovery.repository import text_of
 from momlint.readers.formats.kubernetes.model.mappings import build, merged

@@ -14,10 +14,9 @@ from typing import Final
 
 from momlint.findings import Span
 from momlint.readers.formats.helm.actions import ACTION, HELPER_CALL
-from momlint.readers.formats.helm.release_values import values_of
-from momlint.readers.formats.helm.releases import HelmChartRelease
+from momlint.readers.formats.helm.releases import HelmChartRelease, values_of
 from momlint.readers.formats.kubernetes.model.mappings import build, merged
-from momlint.readers.formats.kubernetes.rendering.locations import Locator
+from momlint.readers.formats.kubernetes.rendering.output import Locator
 from momlint.source.decoding import Text
 from momlint.source.origin import EmbeddedPiece, Origin
 from momlint.source.values import Invalid, PackagingFile, Scalar, Table, folder_of, overlaid, walk

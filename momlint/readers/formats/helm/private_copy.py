@@ -1,24 +1,26 @@
-"""Runs ``helm template`` on a private copy of a chart, and repairs the copy if Helm fails."""
+"""Runs ``helm template`` on a private copy of a chart, and repairs the copy if Helm fails.
+
+Replaces the passwords that a chart generates. Each run of Helm gives others, so the deployed ones are unknown.
+
+Finds the calls of ``required`` that have stopped Helm. A call of ``fail`` is never touched.
+
+Chooses the cluster facts to pass to Helm, because ``helm template`` cannot ask a cluster.
+"""
 
 from __future__ import annotations
 
+import base64
 import json
 import re
-from collections.abc import Mapping, Sequence
-from typing import Any, Final
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from contextlib import suppress
+from typing import Any, Final, NamedTuple
 
 from momlint.readers.formats.guesses import GuessKind
+from momlint.readers.formats.helm.absent_dependencies import StandIns
+from momlint.readers.formats.helm.actions import ACTION, actions_in, value_paths
 from momlint.readers.formats.helm.charts import TEMPLATE, Chart
-from momlint.readers.formats.helm.cluster_facts import (
-    OLDER_VERSIONS,
-    allowed_versions,
-    with_api_answer,
-    with_lookups_answered,
-)
-from momlint.readers.formats.helm.generated_passwords import without_generated_passwords
 from momlint.readers.formats.helm.releases import HelmChartRelease
-from momlint.readers.formats.helm.required_values import RequiredCall, failed_calls
-from momlint.readers.formats.helm.stand_ins import StandIns
 from momlint.readers.formats.kubernetes.rendering.programs import Renderer, RenderError
 from momlint.source.generated_text import TextBuilder
 from momlint.source.values import YAML_BOOLEANS, Scalar, Table, rewritten
@@ -28,6 +30,31 @@ MAX_REPAIRS: Final = 40
 EVERY_VALUE: Final = "*"
 _REFUSED_VERSION: Final = re.compile(r"Error: chart requires kubeVersion: (.*) which is incompatible")
 _MISSING_HELPER: Final = re.compile(r'no template "([\w./-]+)" associated|template "([\w./-]+)" not defined')
+
+#: An entry in the ``data`` of a Secret. Group 2 is valid Base64.
+_ENTRY: Final = re.compile(
+    rb'(?im)^( +[\w.-]{0,100}passwords?: *"?)((?:[a-z0-9+/]{4})+(?:[a-z0-9+/]{2}==|[a-z0-9+/]{3}=)?)(?="?$)'
+)
+_RANDOM: Final = re.compile(rb"[A-Za-z0-9]{10,}")
+#: The products treat this as an unknown password. Unlike ``${NAME}``, it lets a script that copies it be evaluated.
+_STAND_IN: Final = b"generated-placeholder"
+
+_STRING: Final = r'"(?:[^"\\]|\\.)*+"|`[^`]*+`'
+_GROUP: Final = rf"\((?:{_STRING}|\((?:{_STRING}|[^()\"`])*+\)|[^()\"`])*+\)"
+#: Group 1 is the message, and group 2 is the value unless that is piped in.
+_CALL: Final = re.compile(
+    rf"(?<![\w.$\"-])required\s+({_STRING}|{_GROUP}|[$.][\w.]*+)(?=\s*+({_STRING}|{_GROUP}|[$\w.]++)?)"
+)
+_ERROR: Final = re.compile(r"(?s).*execution error at \(([^()]+?):(\d+)(?::\d+)?\): (.*?)(?:\s*Use --debug flag.*)?\s*")
+
+#: Tried in this order if a template refuses the version that Helm assumes.
+OLDER_VERSIONS: Final = ("1.33.0", "1.30.0", "1.27.0", "1.24.0")
+LOOKUP: Final = re.compile(r"(?<![\w.$\"-])lookup(?=\s+[\"$(.])")
+API_QUESTION: Final = re.compile(r"[$\w.]*\.Capabilities\.APIVersions\.Has\b")
+#: One comparison of a constraint, such as ``<1.31.0-0``. The groups hold its operator and its second and third number.
+_BOUND: Final = re.compile(r"([<>=~^]*)\s*v?1\.(\d{1,3})(?:\.(\d{1,3}))?")
+_MAX_KEYS: Final = 200
+_FOUND: Final = "${lookup}"
 
 
 class PrivateCopy:
@@ -173,3 +200,131 @@ def _encoded(layer: Scalar | Table, at: Scalar) -> bytes:
     builder = TextBuilder(at)
     builder.add_json(rewritten(layer, typed))
     return builder.build("")[0].data
+
+
+def without_generated_passwords(output: bytes, inputs: Collection[bytes]) -> bytes:
+    """Return Helm's output with a stand-in for each random-looking password that none of its `inputs` has."""
+
+    def is_stated(text: bytes) -> bool:
+        return any(text in data for data in inputs)
+
+    def replaced(entry: re.Match[bytes]) -> bytes:
+        passwords = base64.b64decode(entry[2]).split(b",")
+        if not all(map(_RANDOM.fullmatch, passwords)) or any(map(is_stated, (entry[2], *passwords))):
+            return entry[0]
+        return entry[1] + base64.b64encode(b",".join([_STAND_IN] * len(passwords)))
+
+    return _ENTRY.sub(replaced, output)
+
+
+class RequiredCall(NamedTuple):
+    """The word ``required`` and its message, from `start` to `end` of a template.
+
+    `keys` lead to the value from the top chart's values. They are empty if the template computes the value.
+    """
+
+    path: str
+    start: int
+    end: int
+    keys: tuple[str, ...]
+
+
+def failed_calls(printed: str, templates: Mapping[str, str]) -> list[RequiredCall]:
+    """Return the calls that can have given Helm's error. Prefer those on the line that it names."""
+    error = _ERROR.fullmatch(printed)
+    if error is None:
+        return []
+    # Helm names the outermost template, below the aliases of its subcharts.
+    location, line, message = error[1].partition("/")[2], int(error[2]), error[3]
+    scope = tuple(re.findall(r"(?<![^/])charts/([^/]+)", location.partition("templates/")[0]))
+    on_line: list[RequiredCall] = []
+    elsewhere: list[RequiredCall] = []
+    for path, text in templates.items():
+        for action, call in _calls_in(text):
+            start = action.start(1) + call.start()
+            is_on_line = path == location and text.count("\n", 0, start) + 1 == line
+            # A chart may require a value that is always empty, in place of `fail`.
+            if call[2] in ("nil", '""') or not _may_print(call[1], message, is_on_line=is_on_line):
+                continue
+            operand = call[2] or action[1][: call.start()].rstrip("| \t\n").rpartition(":=")[2]
+            keys = _keys_of(operand.strip(), scope)
+            (on_line if is_on_line else elsewhere).append(RequiredCall(path, start, action.start(1) + call.end(), keys))
+    return on_line or elsewhere
+
+
+def _calls_in(text: str) -> Iterator[tuple[re.Match[str], re.Match[str]]]:
+    if "required" not in text:
+        return
+    for action in actions_in(text):
+        yield from ((action, call) for call in _CALL.finditer(action[1]))
+
+
+def _may_print(argument: str, message: str, *, is_on_line: bool) -> bool:
+    """Return whether the first argument of a call can give a message."""
+    literals = [*map(_unquoted, re.findall(_STRING, argument))]
+    if argument.startswith(('"', "`")):
+        return literals[0].split() == message.split()
+    parts = [part.strip() for literal in literals[:1] for part in re.split(r"%\w", literal)]
+    return is_on_line or (any(parts) and all(part in message for part in parts))
+
+
+def _unquoted(literal: str) -> str:
+    if literal.startswith('"'):
+        with suppress(ValueError):  # Go has a few more escapes than JSON.
+            return str(json.loads(literal))
+    return literal[1:-1]
+
+
+def _keys_of(operand: str, scope: tuple[str, ...]) -> tuple[str, ...]:
+    if not re.fullmatch(r'[$\w.]+|\(index [$\w.]+(?: "[\w-]+")+\)', operand):
+        return ()
+    keys = next(value_paths(operand), ())
+    return keys if not keys or keys[0] == "global" else (*scope, *keys)
+
+
+def allowed_versions(constraint: str) -> list[str]:
+    """Return the versions at the bounds of a ``kubeVersion``, newest first. Helm decides which of them fit."""
+    versions = set()
+    for operator, minor_text, patch_text in _BOUND.findall(constraint):
+        minor, patch = int(minor_text), int(patch_text or 0)
+        if operator == "<":
+            versions.add((minor, patch - 1) if patch else (minor - 1, 0))
+        else:
+            versions.add((minor + 1, 0) if operator == ">" else (minor, patch))
+    return [f"1.{minor}.{patch}" for minor, patch in sorted(versions, reverse=True) if minor >= 0]
+
+
+def deciding_versions(code: str) -> tuple[str, ...]:
+    """Return a version on each side of the newest one that the templates compare with, and one below the oldest."""
+    literals = re.findall(r'semverCompare\s+"([^"]*)"', code)
+    minors = {int(minor) for literal in literals for _, minor, _ in _BOUND.findall(literal)}
+    minors.update(map(int, re.findall(r"KubeVersion\.Minor[^{}\d]{0,40}(\d\d)\b", code)))
+    if not minors:
+        return ()
+    return tuple(f"1.{minor}.0" for minor in sorted({max(minors) + 1, max(minors) - 1, min(minors) - 1}) if minor >= 0)
+
+
+def with_api_answer(template: str, *, has_all: bool) -> str:
+    """Return a template for a cluster that has every API, or none. The API becomes the operand of a comparison."""
+    return API_QUESTION.sub('ne ""' if has_all else 'eq ""', template)
+
+
+def with_lookups_answered(template: str) -> str:
+    """Return a template in which ``lookup`` finds an object with unknown data.
+
+    ``coalesce`` returns its first argument, and so ignores those of ``lookup``. The object has every key that the
+    template may ask for.
+    """
+    words = re.findall(r'"([\w.-]+)"|\.(\w+)', " ".join(ACTION.findall(template)))
+    keys = [*dict.fromkeys(quoted or field for quoted, field in words)][:_MAX_KEYS]
+
+    def answered(call: re.Match[str]) -> str:
+        is_secret = '"Secret"' in call.string[call.end() : call.end() + 40]
+        fields = dict.fromkeys(keys, _FOUND)
+        data = dict.fromkeys(keys, base64.b64encode(_FOUND.encode()).decode()) if is_secret else fields
+        metadata = {"name": _FOUND, "namespace": _FOUND, "labels": fields, "annotations": fields}
+        ports = [{"name": _FOUND, "port": _FOUND, "nodePort": _FOUND}]
+        found = {"data": data, "metadata": metadata, "spec": fields | {"ports": ports}, "status": fields}
+        return f"coalesce (fromJson `{json.dumps(found | {'items': [found]})}`)"
+
+    return ACTION.sub(lambda action: LOOKUP.sub(answered, action[0]), template)

@@ -1,25 +1,31 @@
-"""Builds the projects of each chart that has brokers or clients, with ``helm template`` if that is allowed."""
+"""Builds the projects of each chart that has brokers or clients, with ``helm template`` if that is allowed.
+
+Renders the releases of a chart, and guesses values if none of them can be read and rendered.
+
+If Helm fails, it runs again with a Kubernetes version that the chart accepts. A missing ``required`` value, or a
+default of an absent dependency, becomes unknown, and a finding that depends on it is a gap. A ``fail`` always counts.
+"""
 
 from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from functools import cache
 from pathlib import Path
+from typing import Final, NamedTuple
 
 from momlint.base.access import Access
 from momlint.base.phrasing import phrase
 from momlint.readers.formats.filesystem import exists, open_source
+from momlint.readers.formats.guesses import Guess, GuessKind
 from momlint.readers.formats.helm import CHART, is_chart
-from momlint.readers.formats.helm.charts import TEMPLATE, Chart
+from momlint.readers.formats.helm.charts import TEMPLATE, Chart, has_links, may_link, starts_broker, values_text
 from momlint.readers.formats.helm.dependencies import derived_dependencies, identity_of
 from momlint.readers.formats.helm.finders.catalogue import ReleaseCatalogue
-from momlint.readers.formats.helm.installing import MAX_RELEASES, installations_of
-from momlint.readers.formats.helm.links import has_links, may_link, starts_broker, values_text
-from momlint.readers.formats.helm.release_values import values_of
-from momlint.readers.formats.helm.releases import HelmChartRelease
-from momlint.readers.formats.helm.rendering import ChartRenderer
+from momlint.readers.formats.helm.releases import HelmChartRelease, values_of
+from momlint.readers.formats.helm.rendering import ChartRenderer, RenderedRelease
 from momlint.readers.formats.helm.unrendered import NOT_RENDERED, absent_brokers, unrendered_workloads
 from momlint.readers.formats.helm.values import detect as has_values_reader
 from momlint.readers.formats.known_products import Products
@@ -28,19 +34,21 @@ from momlint.readers.formats.kubernetes.building.installations import (
     application_projects,
     projects_of,
 )
-from momlint.readers.formats.kubernetes.charts.sources import ChartSource, release_object
+from momlint.readers.formats.kubernetes.charts.releases import ChartSource, release_object
 from momlint.readers.formats.kubernetes.discovery.gitops import known
 from momlint.readers.formats.kubernetes.discovery.remote_charts import RemoteCharts, naming_project
-from momlint.readers.formats.kubernetes.discovery.repository import ManifestRepository
-from momlint.readers.formats.kubernetes.discovery.unread_workloads import Cause
+from momlint.readers.formats.kubernetes.discovery.repository import ManifestRepository, words_of
+from momlint.readers.formats.kubernetes.discovery.unread_workloads import Cause, failed
+from momlint.readers.formats.kubernetes.parsing.manifests import may_describe_workload
 from momlint.readers.formats.kubernetes.parsing.relevance import RELEASES
-from momlint.readers.formats.kubernetes.parsing.screening import may_describe_workload
 from momlint.readers.formats.kubernetes.rendering.programs import Renderer
 from momlint.readers.formats.model import Project, UnreadWorkload
 from momlint.readers.formats.unread import leftovers
 from momlint.source.gaps import Effect, with_effect
-from momlint.source.values import Invalid, Scalar, Table, join, walk
+from momlint.source.values import Invalid, Scalar, Table, folder_of, join, walk
 from momlint.source.workspace import RenderSettings
+
+MAX_RELEASES: Final = 64
 
 
 def read(
@@ -321,3 +329,92 @@ def _fully_read(releases: Sequence[HelmChartRelease]) -> Iterator[str]:
         count = len(re.findall(r"(?m)^kind:", text) or re.findall(r"(?m)^[ -]+chart:", text))
         if count <= len({release.chart.start for release in declared}):
             yield file
+
+
+class _Candidate(NamedTuple):
+    """A release with guessed values. `values` describes them, as in "its defaults"."""
+
+    release: HelmChartRelease
+    values: str
+
+
+def installations_of(
+    renderer: ChartRenderer,
+    releases: Sequence[HelmChartRelease],
+    repository: ManifestRepository,
+    can_link: Callable[[], bool],
+) -> list[InstalledObjects]:
+    """Render each release, and name the workloads of those that fail. If the chart `can_link`, a gap reports them."""
+    chart = renderer.chart
+    rendered = {release: renderer.render(release) for release in releases[:MAX_RELEASES]}
+    # The defaults count as a release only beside one that was read, or if the repository has no other.
+    stated = {release: result for release, result in rendered.items() if not release.is_defaults} or rendered
+    is_read = any(result.is_read or release.is_given for release, result in stated.items())
+    if not is_read and (guessed := _first_that_renders(renderer, [*stated], repository)):
+        rendered = {
+            release: renderer.unread(release, result) if result.installation.manifests else result
+            for release, result in stated.items()
+        } | guessed
+    installations = []
+    for release, (installation, _) in rendered.items():
+        installation.unread += absent_brokers(chart, release, has_gap=bool(installation.problems) and can_link())
+        if installation.problems and not installation.manifests:
+            cause = failed(installation.problems[-1], has_gap=can_link())
+            installation.unread += unrendered_workloads(chart, release, cause)
+        installations.append(installation)
+    return installations
+
+
+def _first_that_renders(
+    renderer: ChartRenderer, stated: Sequence[HelmChartRelease], repository: ManifestRepository
+) -> dict[HelmChartRelease, RenderedRelease]:
+    """Return the releases of the first step that renders any."""
+    chart = renderer.chart
+    for step in (_readable_values(stated), _defaults(chart, stated), _test_values(chart, repository)):
+        guessed = {}
+        for release, values in [*step][:MAX_RELEASES]:
+            result = renderer.render(release, is_guess=True)
+            if result.is_read:
+                result.installation.guesses.append(_guess(chart, values))
+                guessed[release] = result
+        if guessed:
+            return guessed
+    return {}
+
+
+def _readable_values(stated: Sequence[HelmChartRelease]) -> Iterator[_Candidate]:
+    for release in stated:
+        settings = [setting for setting in release.settings if not setting.assignment.unset]
+        if release.values or settings:
+            readable = replace(release, settings=settings, gaps=[], has_hidden_values=False)
+            readable.words, readable.environment = frozenset(("readable", *release.environment)), frozenset()
+            yield _Candidate(readable, f"the readable values of `{release.file}`")
+
+
+def _defaults(chart: Chart, stated: Sequence[HelmChartRelease]) -> Iterator[_Candidate]:
+    release = HelmChartRelease(chart.name, words=frozenset(["defaults"]))
+    # The name and the namespace hold, even if the values cannot be read.
+    if len({(other.name, other.namespace) for other in stated}) == 1:
+        release.name, release.namespace = stated[0].name, stated[0].namespace
+    yield _Candidate(release, "its defaults")
+
+
+def _test_values(chart: Chart, repository: ManifestRepository) -> Iterator[_Candidate]:
+    """Yield the values files with which chart-testing installs a chart."""
+    folder = join(folder_of(chart.file), "ci")
+    for file in repository.files:
+        if file.endswith("-values.yaml") and join("", folder_of(file)) == folder:
+            source = repository.source(file)
+            words = words_of(os.path.basename(file).removesuffix("-values.yaml")) | {"ci"}
+            release = HelmChartRelease(Scalar(folder_of(chart.file), source), values=[source.whole()], words=words)
+            yield _Candidate(release, f"the test values in `{file}`")
+
+
+def _guess(chart: Chart, values: str) -> Guess:
+    return Guess(
+        GuessKind.VALUES,
+        f"`{chart.name.value}` is installed with {values}",
+        f"the chart gets other values than {values}",
+        "pass its values with `--values FILE`",
+        decides_all=True,
+    )

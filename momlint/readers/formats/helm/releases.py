@@ -1,4 +1,12 @@
-"""A release is a chart with its values. The modules in `momlint.readers.formats.helm.finders` create the records."""
+"""Merges the values of a release, as Helm does.
+
+A release is a chart with its values. The modules in `momlint.readers.formats.helm.finders` create the records.
+
+Chooses values for the variables in the paths of a release's values files, so that each file is used at least once.
+
+With ``size/${SIZE}.yaml`` and ``region/${REGION}.yaml``, three sizes and three regions give three combinations, not
+nine. A *match* holds the values with which one path names an existing file.
+"""
 
 from __future__ import annotations
 
@@ -6,20 +14,63 @@ import os
 import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import NamedTuple
+from typing import Final, NamedTuple, TypeAlias
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.readers.formats.filesystem import exists
 from momlint.readers.formats.helm import is_chart
-from momlint.readers.formats.helm.combinations import covering_combinations, has_independent_choices
+from momlint.readers.formats.kubernetes.charts.adapters import embedded_documents
 from momlint.readers.formats.kubernetes.discovery.go_templates import filled, filled_text
 from momlint.readers.formats.kubernetes.discovery.repository import YAML, ManifestRepository, words_of
+from momlint.readers.formats.kubernetes.model.mappings import merged
+from momlint.readers.formats.kubernetes.model.patches import with_setting
 from momlint.source.decoding import Text
-from momlint.source.values import Scalar, Table, join, walk
+from momlint.source.json_values import parse_json
+from momlint.source.values import Scalar, Table, Value, join, walk
+from momlint.source.yaml_values import parse
+
+#: One of the comma-separated assignments of ``--set``, such as ``a=1``, ``b={x,y}`` or ``c=x\,y``.
+_ASSIGNMENT: Final = re.compile(r"(?:\\,|\{[^{}]*\}|[^,])+")
 
 PASS_VALUES = "pass the release's values with `--values FILE`, or check the output of `helm template`"
 _TOOL_FILE = re.compile(r"(?:Chart|requirements|kustomization|helmfile|skaffold|(?:docker-)?compose)?\..*")
+
+Match: TypeAlias = Mapping[str, str]
+
+
+def values_of(release: HelmChartRelease, defaults: Table) -> Table:
+    """Return the values after all files and options. Raise `Invalid` if they are malformed."""
+    values = merged(defaults, *value_layers(release))
+    for option, argument in release.settings:
+        is_single = option in ("set-json", "set-literal")
+        assignments = [argument.value] if is_single else _ASSIGNMENT.findall(argument.value)
+        for assignment in assignments:
+            path, _, text = assignment.partition("=")
+            values = with_setting(values, argument.with_value(path), _assigned(option, argument.with_value(text)))
+    return values
+
+
+def _assigned(option: str, text: Scalar) -> Value:
+    if option == "set-json":
+        return parse_json(text)
+    if option == "set-literal":
+        return text
+    if text.value.startswith("{"):
+        return [text.with_value(item) for item in text.value[1:-1].split(",") if item]
+    if option == "set" and text.value == "null":
+        return None
+    return text._replace(value=text.value.replace("\\,", ","), plain=option == "set")
+
+
+def value_layers(release: HelmChartRelease) -> Iterator[Table]:
+    """Yield the values of a release in rising precedence. Raise `Invalid` if they are malformed."""
+    for layer in release.values:
+        if isinstance(layer, Table):
+            yield layer
+        elif isinstance(layer, Scalar):
+            is_file = layer.value == layer.source.text.text
+            yield from parse(layer.source, unique_keys=False) if is_file else embedded_documents(layer)
 
 
 class SetOption(NamedTuple):
@@ -208,3 +259,68 @@ def _filled(release: HelmChartRelease, variables: Mapping[str, str]) -> HelmChar
         values=[*map(layer_of, release.values)],
         settings=[SetOption(option, filled_text(text, variables)) for option, text in release.settings],
     )
+
+
+def covering_combinations(paths: Sequence[Sequence[Match]]) -> list[Match]:
+    """Return at most one combination for each match. `paths` has the matches of each path, and none is empty."""
+    combinations: list[Match] = []
+    used: set[tuple[int, int]] = set()
+    for path, matches in enumerate(paths):
+        for number, match in enumerate(matches):
+            if (path, number) in used:
+                continue
+            combination, chosen = _completed(match, paths, used)
+            if combination not in combinations and _follows_first_paths(combination, paths):
+                combinations.append(combination)
+                # A release that lacks a file is not fully checked, so its other files need another release.
+                if len(chosen) == len(paths):
+                    used.update(chosen)
+    return combinations
+
+
+def has_independent_choices(paths: Sequence[Sequence[Match]]) -> bool:
+    """Return whether no single path has all the variables with several values, so that combinations are omitted."""
+    varying: set[str] = set()
+    for matches in paths:
+        varying.update(name for name in matches[0] if len({match[name] for match in matches}) > 1)
+    return not any(varying <= matches[0].keys() for matches in paths)
+
+
+def _completed(
+    start: Match, paths: Sequence[Sequence[Match]], used: set[tuple[int, int]]
+) -> tuple[Match, list[tuple[int, int]]]:
+    """Add a match of each path that has a fitting one. Return the values, and the path and number of each match.
+
+    Prefer a match that leaves the fewest files missing, and then one that is not yet `used`.
+    """
+    combination, chosen = dict(start), []
+    for path, matches in enumerate(paths):
+        dependent = [later for later in paths[path + 1 :] if later[0].keys() & matches[0].keys()]
+        ranked = []
+        for number, match in enumerate(matches):
+            if _agree(match, combination):
+                missing = sum(not _has_file(later, {**combination, **match}) for later in dependent)
+                ranked.append((missing, (path, number) in used, number))
+        if ranked:
+            *_, best = min(ranked)
+            combination.update(matches[best])
+            chosen.append((path, best))
+    return combination, chosen
+
+
+def _follows_first_paths(combination: Match, paths: Sequence[Sequence[Match]]) -> bool:
+    """Return whether each value names a file in the first path with its variable. A later path may match by chance."""
+    unconfirmed = set(combination)
+    for matches in paths:
+        if not unconfirmed.isdisjoint(matches[0]) and not _has_file(matches, combination):
+            return False
+        unconfirmed.difference_update(matches[0])
+    return True
+
+
+def _has_file(matches: Sequence[Match], combination: Match) -> bool:
+    return any(_agree(match, combination) for match in matches)
+
+
+def _agree(match: Match, combination: Match) -> bool:
+    return all(combination.get(name, value) == value for name, value in match.items())

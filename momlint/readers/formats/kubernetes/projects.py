@@ -16,20 +16,20 @@ from momlint.readers.formats.kubernetes import KUSTOMIZATIONS, WORKLOADS
 from momlint.readers.formats.kubernetes.building.assembly import assemble
 from momlint.readers.formats.kubernetes.discovery.remote_charts import RemoteCharts, naming_project, unaccounted
 from momlint.readers.formats.kubernetes.discovery.repository import ManifestRepository
-from momlint.readers.formats.kubernetes.groups.grouping import groups
-from momlint.readers.formats.kubernetes.groups.scopes import plain_scope
+from momlint.readers.formats.kubernetes.grouping import groups, plain_scope
 from momlint.readers.formats.kubernetes.kustomize.overlays import read_overlays
 from momlint.readers.formats.kubernetes.kustomize.plain import is_omitted, is_unlisted_patch, mark_omitted, synced
 from momlint.readers.formats.kubernetes.kustomize.syncs import Syncs
 from momlint.readers.formats.kubernetes.kustomize.tree import KustomizationTree
-from momlint.readers.formats.kubernetes.parsing.manifests import Manifest, is_template
-from momlint.readers.formats.kubernetes.parsing.screening import (
+from momlint.readers.formats.kubernetes.parsing.manifests import (
+    Manifest,
     coordinator_files,
     files_naming,
+    is_template,
     may_describe_workload,
     read_candidates,
 )
-from momlint.readers.formats.kubernetes.policies.neighbours import PolicyFiles
+from momlint.readers.formats.kubernetes.policies.reading import PolicyFiles
 from momlint.readers.formats.model import Project, UnreadWorkload
 from momlint.source.decoding import Text
 from momlint.source.values import PackagingFile, Scalar, folder_of
@@ -99,7 +99,7 @@ def _plain_projects(
     if not (has_brokers or hinted):
         return []
     from momlint.readers.formats.kubernetes.commands.evaluation import DeploymentScripts
-    from momlint.readers.formats.kubernetes.groups.plain_applications import PlainApplications, absorb
+    from momlint.readers.formats.kubernetes.plain_applications import PlainApplications, absorb
 
     scripts = DeploymentScripts(access, variables, products)
     grouped = [*_broker_projects(manifests, scripts, syncs)] if has_brokers else []

@@ -25,8 +25,7 @@ from momlint.model.network.peers import Resolution
 from momlint.readers.checks.certainty import graded
 from momlint.readers.formats.kubernetes.addresses.surroundings import ANYWHERE, Surroundings
 from momlint.readers.formats.kubernetes.policies.advice import allowing_dns, allowing_link, flow
-from momlint.readers.formats.kubernetes.policies.dns import allows_dns
-from momlint.readers.formats.kubernetes.policies.evaluation import PolicySet, PolicyTraffic, Scoped, to_port
+from momlint.readers.formats.kubernetes.policies.evaluation import PolicySet, PolicyTraffic, Scoped, allows_dns, to_port
 from momlint.readers.formats.kubernetes.policies.selectors import PodEndpoint, any_of, is_automatic, is_known
 from momlint.readers.formats.model import Project, Service, real_place
 from momlint.readers.formats.reachability import NOT_TCP, Creator, DirectedPolicy, Direction, MissedPod, Namespace

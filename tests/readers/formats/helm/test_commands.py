@@ -5,9 +5,8 @@ from pathlib import Path
 import pytest
 
 from momlint.base.access import Access
-from momlint.readers.formats.helm.charts import Chart
+from momlint.readers.formats.helm.charts import Chart, values_text
 from momlint.readers.formats.helm.finders.catalogue import ReleaseCatalogue
-from momlint.readers.formats.helm.links import values_text
 from momlint.readers.formats.kubernetes.discovery.repository import ManifestRepository
 from momlint.readers.inputs.packagings import known_products
 from tests.readers.formats.kubernetes.manifests import dump, resource, workload

@@ -2,7 +2,7 @@
 
 from base64 import b64decode, b64encode
 
-from momlint.readers.formats.helm.generated_passwords import without_generated_passwords
+from momlint.readers.formats.helm.private_copy import without_generated_passwords
 from momlint.readers.products.container_files import is_stand_in
 
 ENTRY = b'  client-passwords: "%b"\n' % b64encode(b"leEDgf3VnS,5klwQarYAN")

@@ -2,8 +2,8 @@
 
 import pytest
 
-from momlint.readers.formats.helm.cluster_facts import allowed_versions
-from momlint.readers.formats.kubernetes.rendering.errors import reason
+from momlint.readers.formats.helm.private_copy import allowed_versions
+from momlint.readers.formats.kubernetes.rendering.programs import masked_reason
 from tests.readers.formats.helm.charts import ERROR, RIGHT, WRONG, chart, checked, dependencies, faults, with_helm
 from tests.support.repositories import verdict
 
@@ -97,7 +97,7 @@ def test_the_newest_allowed_version_comes_first(constraint, newest):
 def test_an_error_shows_the_words_of_the_chart_and_no_value():
     files = {"chart/values.yaml": b"login: opensesame\n", "chart/templates/a.yaml": b'fail "weak login chosen: %s"'}
     printed = "Error: weak login chosen: opensesame OPENSESAME b3BlbnNlc2FtZQ=="
-    assert reason(printed, files) == "weak login chosen: ***"
+    assert masked_reason(printed, files) == "weak login chosen: ***"
 
 
 @with_helm

@@ -5,7 +5,7 @@ from itertools import product
 
 import pytest
 
-from momlint.readers.formats.helm.combinations import covering_combinations
+from momlint.readers.formats.helm.releases import covering_combinations
 from momlint.readers.formats.helm.rendering import ChartRenderer
 from tests.deployments.changes.regressions.deployments import check_edit
 from tests.readers.formats.helm.charts import ERROR, METADATA, RIGHT, WRONG, chart, checked, faults, with_helm

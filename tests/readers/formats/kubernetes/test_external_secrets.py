@@ -3,7 +3,7 @@
 import pytest
 
 from momlint.findings.masking.text import mask
-from momlint.readers.formats.kubernetes.model.secret_templates import evaluated
+from momlint.readers.formats.kubernetes.model.external_secrets import evaluated_template
 from momlint.source.decoding import Text
 from momlint.source.values import PackagingFile
 from tests.readers.formats.kubernetes.manifests import LOOP, broker, dump, links, resource, service, workload
@@ -40,7 +40,7 @@ def from_holder(key, name="templates", **item):
     ],
 )
 def test_template_output(template, output):
-    result = evaluated(PackagingFile("a", Text(template), ".").whole(), "<{}>".format)
+    result = evaluated_template(PackagingFile("a", Text(template), ".").whole(), "<{}>".format)
     assert (result and result.value) == output
 
 

@@ -12,8 +12,8 @@ from momlint.readers.formats.kubernetes.addresses.networks import PodSelection, 
 from momlint.readers.formats.kubernetes.model.cluster import KubernetesCluster, Pod, dns_names
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, number, tables
 from momlint.readers.formats.kubernetes.model.workloads import pod_labels, selector
-from momlint.readers.formats.kubernetes.policies.pods import creator_of
 from momlint.readers.formats.kubernetes.policies.reading import is_dns_label, is_label_key, is_label_value
+from momlint.readers.formats.kubernetes.policies.selectors import creator_of
 from momlint.readers.formats.model import Service
 from momlint.readers.formats.reachability import NOT_TCP, Creator, MissedPod
 from momlint.source.values import Scalar

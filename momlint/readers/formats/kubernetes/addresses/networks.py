@@ -1,4 +1,9 @@
-"""Gives pods the host names and ports of the Services, Routes and Ingresses that lead to them."""
+"""Gives pods the host names and ports of the Services, Routes and Ingresses that lead to them.
+
+Gives pods the ports and names of the nodes that expose them.
+
+Finds the host names under which OpenShift routes and Skupper expose a pod.
+"""
 
 from __future__ import annotations
 
@@ -6,21 +11,21 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from pathlib import PurePath
 
-from momlint.base.hosts import ASSIGNED_PORT, CLUSTER_NETWORK, DEFAULT_NAMESPACE
+from momlint.base.hosts import ANY_DOMAIN, ANY_HOST, ASSIGNED_PORT, CLUSTER_NETWORK, DEFAULT_NAMESPACE
 from momlint.base.phrasing import phrase
 from momlint.model.facts.choices import SharedAddress
 from momlint.readers.formats.known_products import Products
 from momlint.readers.formats.kubernetes import ROUTES, WORKLOADS
 from momlint.readers.formats.kubernetes.addresses.claims import addresses_in
-from momlint.readers.formats.kubernetes.addresses.nodes import node_names, publish, uses_host_network
-from momlint.readers.formats.kubernetes.addresses.outer_names import annotated, route_host
 from momlint.readers.formats.kubernetes.model.cluster import KubernetesCluster, Pod, dns_names
 from momlint.readers.formats.kubernetes.model.objects import ExposedAddress, KubernetesObject, number, tables
 from momlint.readers.formats.kubernetes.model.workloads import POD_INDEX, POD_NAME, replica_count, selector
 from momlint.readers.formats.kubernetes.parsing.fields import resource_gaps
 from momlint.readers.formats.model import Service
 from momlint.source.placeholders import unknown_names
-from momlint.source.values import Table
+from momlint.source.values import Table, text_at, walk
+
+_HOSTNAME = "kubernetes.io/hostname"
 
 
 class PodSelection:
@@ -258,3 +263,58 @@ def _backends(route: KubernetesObject) -> Iterator[tuple[str, str]]:
         for path in tables(rule.table("http"), "paths"):
             backend = path.table("backend")
             yield rule.string("host").lower(), backend.table("service").string("name") or backend.string("serviceName")
+
+
+def uses_host_network(pod: Pod) -> bool:
+    """Return whether a pod listens on the addresses of its node."""
+    return pod.spec.string("hostNetwork").lower() == "true"
+
+
+def node_names(pod: Pod) -> list[str]:
+    """Return the nodes that a pod is pinned to, if it has a port there. It runs on one of them."""
+    containers = [pod.container, *tables(pod.spec, "containers")]
+    has_host_port = any(port.get("hostPort") for container in containers for port in tables(container, "ports"))
+    if not has_host_port and not uses_host_network(pod):
+        return []
+    if name := pod.spec.string("nodeName") or text_at(pod.spec, "nodeSelector", _HOSTNAME):
+        return [name.lower()]
+    affinity = pod.spec.table("affinity").table("nodeAffinity").table("requiredDuringSchedulingIgnoredDuringExecution")
+    terms = [[*_named_nodes(term)] for term in tables(affinity, "nodeSelectorTerms")]
+    return sorted({name for names in terms for name in names}) if all(terms) else []
+
+
+def publish(cluster: KubernetesCluster, pod: Pod, service: Service) -> None:
+    """Publish a container's ports on its node. `service` owns the network of the container's pod."""
+    nodes = node_names(pod)
+    # The cluster's DNS answers with a Service before it tries a node of the same name.
+    is_certain = len(nodes) == 1 and cluster.find("Service", nodes[0], pod.owner.namespace) is None
+    for port in tables(pod.container, "ports"):
+        outer, inner = number(port.string("hostPort")), number(port.string("containerPort"))
+        if uses_host_network(pod):
+            outer = inner
+        if not outer or not inner or port.string("protocol") not in ("", "TCP"):
+            continue
+        service.published = {**service.published, outer: inner}
+        if is_certain and port.string("hostIP") in ANY_HOST:
+            service.bound = {**service.bound, (nodes[0], outer): inner}
+
+
+def _named_nodes(term: Table) -> Iterator[str]:
+    for requirement in (*tables(term, "matchExpressions"), *tables(term, "matchFields")):
+        if requirement.string("key") in (_HOSTNAME, "metadata.name") and requirement.string("operator") == "In":
+            yield from (name.value.lower() for _, name in walk(requirement.get("values")))
+
+
+def route_host(name: str, namespace: str, domain: str = "") -> str:
+    """Return the host that OpenShift generates for a route."""
+    return f"{name}-{namespace}.{domain or ANY_DOMAIN}".lower()
+
+
+def annotated(cluster: KubernetesCluster) -> Iterator[ExposedAddress]:
+    """Yield the Services and workloads that an annotation exposes to a Skupper network."""
+    for resource in cluster.of_kind("Service", *WORKLOADS):
+        with cluster.reading(resource):
+            annotations = resource.body.table("metadata").table("annotations")
+            if "skupper.io/proxy" in annotations:
+                address = annotations.string("skupper.io/address") or resource.name.value
+                yield ExposedAddress(resource.kind == "Service", resource.name.value, resource.namespace, address)

@@ -11,7 +11,7 @@ from momlint.base.drives import relative_path
 from momlint.base.phrasing import phrase
 from momlint.findings import Fix, Problem
 from momlint.readers.formats.kubernetes import KUSTOMIZATIONS
-from momlint.readers.formats.kubernetes.discovery.inventory import inventory_of, listed_elsewhere
+from momlint.readers.formats.kubernetes.discovery.custom_resources import inventory_of, listed_elsewhere
 from momlint.readers.formats.kubernetes.model.cluster import KubernetesCluster
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject
 from momlint.source.placeholders import unknown_names

@@ -8,10 +8,20 @@ from functools import partial
 
 from momlint.base.loading import load
 from momlint.base.phrasing import phrase
-from momlint.readers.formats.kubernetes.charts.releases import ReleaseValues, release_of
-from momlint.readers.formats.kubernetes.charts.sources import ChartSource, may_be_derived, sources_of
-from momlint.readers.formats.kubernetes.charts.values import ChartValues, RefusedValues
-from momlint.readers.formats.kubernetes.charts.workloads import ChartOutput, ChartService, ChartWorkload
+from momlint.readers.formats.kubernetes.charts.adapters import (
+    ChartOutput,
+    ChartService,
+    ChartValues,
+    ChartWorkload,
+    RefusedValues,
+)
+from momlint.readers.formats.kubernetes.charts.releases import (
+    ChartSource,
+    ReleaseValues,
+    may_be_derived,
+    release_of,
+    sources_of,
+)
 from momlint.readers.formats.kubernetes.discovery.gitops import flux_objects, known, unlisted
 from momlint.readers.formats.kubernetes.discovery.remote_charts import NOT_AVAILABLE
 from momlint.readers.formats.kubernetes.discovery.repository import ManifestRepository, text_of

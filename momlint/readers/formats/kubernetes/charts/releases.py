@@ -1,23 +1,34 @@
-"""Collects the name, namespace and values of a Flux HelmRelease or an Argo CD Application."""
+"""Collects the name, namespace and values of a Flux HelmRelease or an Argo CD Application.
+
+Identifies the chart that a Flux HelmRelease or an Argo CD Application installs.
+"""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from pathlib import PurePath
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
+from momlint.base.hosts import DEFAULT_NAMESPACE
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.readers.formats.filesystem import exists, open_source
+from momlint.readers.formats.known_products import Products
+from momlint.readers.formats.kubernetes import operator_of
 from momlint.readers.formats.kubernetes.model.cluster import KubernetesCluster
-from momlint.readers.formats.kubernetes.model.mappings import is_on, merged
+from momlint.readers.formats.kubernetes.model.mappings import build, is_on, merged, section
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, tables, unknown
-from momlint.readers.formats.kubernetes.model.value_patches import with_setting
+from momlint.readers.formats.kubernetes.model.patches import with_setting
+from momlint.readers.formats.packaging import DerivedChart
 from momlint.source.decoding import Text
 from momlint.source.generated_text import embedded
 from momlint.source.values import Invalid, PackagingFile, Scalar, Table, join
 from momlint.source.yaml_values import parse
+
+_FLUX: Final = "helm.toolkit.fluxcd.io/v2"
+#: A version, or a constraint that stays within one major version, such as ``~26.4`` or ``26.x.x``.
+_ONE_MAJOR: Final = re.compile(r"(?:~>|[~^=])? *v?([0-9]{1,4})(?:\.(?:[0-9]+|[xX*])){0,2}")
 
 
 class ReleaseValues(NamedTuple):
@@ -100,3 +111,89 @@ def _values_file(cluster: KubernetesCluster, path: Scalar, helm: Table) -> Table
     if "://" in path.value or not is_on(helm, "ignoreMissingValueFiles"):
         raise Invalid(path, phrase("values-file-missing"))
     return Table()
+
+
+class ChartSource(NamedTuple):
+    """A chart's name, with the name or URL of its repository and its version or constraint."""
+
+    chart: Scalar
+    origin: str
+    version: str
+
+    @property
+    def name(self) -> str:
+        """Return the name without a repository."""
+        return self.chart.value.rstrip("/").rpartition("/")[2]
+
+    @property
+    def major(self) -> int | None:
+        """Return the major version, unless several are possible."""
+        match = _ONE_MAJOR.fullmatch(self.version.strip())
+        return int(match[1]) if match else None
+
+    @property
+    def numbers(self) -> tuple[int, ...]:
+        """Return the leading numbers that every possible version has."""
+        version = self.version.strip()
+        numbers = tuple(map(int, re.findall("[0-9]{1,9}", re.split("[xX*]", version)[0])))
+        return numbers[: {"^": 1, "~": 2}.get(version[:1], 3)]
+
+    def adapter(self, products: Products) -> DerivedChart | None:
+        """Return the adapter that derives the workloads of this version, if there is one."""
+        for chart in products.kubernetes.derived_charts:
+            is_published = chart.publisher in f"{self.origin}/{self.chart.value}".lower()
+            if chart.name == self.name and is_published and self.major in chart.versions:
+                return chart
+        return None
+
+    def has_values_reader(self, products: Products) -> bool:
+        """Return whether this is a `ValuesChart`, and not Bitnami's chart of the same name."""
+        is_named = any(chart.name == self.name for chart in products.kubernetes.values_charts)
+        return is_named and "bitnami" not in f"{self.origin}/{self.chart.value}"
+
+
+def sources_of(resource: KubernetesObject) -> Iterator[tuple[ChartSource, Table]]:
+    """Yield each chart of an object, with the mapping that has its options. May raise `Invalid`."""
+    if resource.kind == "HelmRelease":
+        template = section(resource.spec, "chart.spec")
+        if chart := template.scalar("chart") or resource.spec.table("chartRef").scalar("name"):
+            yield (
+                ChartSource(chart, template.table("sourceRef").string("name"), template.string("version")),
+                resource.spec,
+            )
+    elif resource.kind == "Application":
+        for source in tables(resource.spec, "sources") or tables(resource.spec, "source"):
+            url = source.string("repoURL")
+            path = None if url.startswith("oci://") else source.scalar("path")
+            if chart := source.scalar("chart") or path or source.scalar("repoURL"):
+                yield ChartSource(chart, url, source.string("targetRevision")), source.table("helm")
+
+
+def may_be_derived(resource: KubernetesObject, products: Products) -> bool:
+    """Return whether an object names a chart that has an adapter. Other objects may give its origin and version."""
+    try:
+        sources = [*sources_of(resource)]
+    except Invalid:
+        return False  # `RemoteCharts` names the broker of a malformed release.
+    for source, options in sources:
+        for chart in products.kubernetes.derived_charts:
+            if source.name.endswith(chart.name) and ("chartRef" in options or source.major in chart.versions):
+                return True
+    return False
+
+
+def release_object(source: ChartSource, name: str, values: Table, products: Products) -> KubernetesObject:
+    """Describe a release of another tool as a HelmRelease, so that one reader handles all releases."""
+    at = source.chart
+    template = build(at, chart=at, version=source.version, sourceRef=build(at, name=source.origin))
+    spec = build(at, chart=build(at, spec=template), releaseName=name, values=values)
+    alias = values.string("nameOverride")
+    return KubernetesObject(
+        kind="HelmRelease",
+        api_version=_FLUX,
+        name=at.with_value(f"{name}-{alias}" if alias else name),
+        namespace=DEFAULT_NAMESPACE,
+        body=build(at, kind="HelmRelease", spec=spec),
+        has_namespace=False,
+        operator=operator_of("HelmRelease", _FLUX, products),
+    )

@@ -1,27 +1,39 @@
-"""Interprets the evaluated ``kubectl``, ``oc`` and ``skupper`` calls of one script."""
+"""Interprets the evaluated ``kubectl``, ``oc`` and ``skupper`` calls of one script.
+
+Finds the manifests that a script may deploy with other values than the evaluated ones.
+
+For example, ``envsubst < broker.yaml | kubectl apply -f -`` may run in a loop over an unknown list. momlint has then
+missed some instances of ``broker.yaml``.
+
+Recovers the placeholders that ``envsubst`` or ``sed`` has replaced in a manifest.
+
+The shell evaluator's output remembers which pieces are copied from the manifest. The text between those pieces is the
+replacement, for example ``{"${SITE}": "east"}``.
+"""
 
 from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterator, Mapping
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from momlint.findings import Problem
 from momlint.readers.formats.kubernetes import CONFIG_KINDS, WORKLOADS
-from momlint.readers.formats.kubernetes.commands.missed import edits_links, fills_placeholders, missed_manifests
-from momlint.readers.formats.kubernetes.commands.replacements import replacements
-from momlint.readers.formats.kubernetes.model.objects import ExposedAddress, KubernetesObject, store_of
-from momlint.readers.formats.kubernetes.model.patched_fields import MERGED, fields_of, is_harmless
+from momlint.readers.formats.kubernetes.model.objects import ExposedAddress, KubernetesObject, any_of, store_of
+from momlint.readers.formats.kubernetes.model.patches import MERGED, fields_of, is_harmless
 from momlint.readers.formats.scripts import SUFFIXES
+from momlint.readers.formats.scripts.certainty import open_guards
 from momlint.readers.formats.scripts.leftovers import copied_file, unread_files
 from momlint.readers.formats.scripts.shell.options import CommandOptions
 from momlint.readers.formats.scripts.shell.state import ProgramCall, Shell
-from momlint.readers.formats.scripts.shell.strings import Str
+from momlint.readers.formats.scripts.shell.strings import Str, visible
 from momlint.readers.formats.unread import leftovers
 from momlint.source.env_files import parse_env
 from momlint.source.files import MAX_INCLUDED
+from momlint.source.placeholders import unknown_names
 from momlint.source.values import PackagingFile, Scalar
 
 _VALUED = (
@@ -35,6 +47,16 @@ _KINDS |= {"cm": "ConfigMap", "deploy": "Deployment", "sts": "StatefulSet", "ds"
 _ONLY_TYPE = ["/spec/type"]
 #: An object on the command line, such as ``deployment.apps/mq`` or ``sts mq``. The groups hold its kind and name.
 _TARGET = re.compile(rf"({'|'.join(_KINDS)})s?(?:\.apps)?[ /](\S+)")
+
+_FILLS = re.compile(r"\b(?:envsubst|sed|process|new-app)\b")
+_LINK_SETTING = re.compile(r"(?i)\b(?:address|topic|bootstrap)|\b(?:amqp|nats|mqtt|tcp|ssl|tls)[\w-]{0,9}://")
+#: A command that creates objects, such as ``kubectl -n prod apply -f -``.
+_DEPLOYS = re.compile(r"(?i)\b(?:kubectl|oc)\b.{0,200}?\s(?:apply|create|replace|new-app)\s")
+
+#: Each call that applies something, with the base names of its known manifests.
+Applied = Sequence[tuple[ProgramCall, set[str]]]
+
+MAX_PLACEHOLDERS = 200
 
 
 class ManifestUse(NamedTuple):
@@ -240,3 +262,83 @@ class _Reader:
 def _literal(namespace: str) -> str:
     """Return a namespace, or an empty string if it depends on an unknown value."""
     return namespace if re.fullmatch(r"[a-z0-9-]+", namespace) else ""
+
+
+def missed_manifests(source: PackagingFile, applied: Applied) -> set[str]:
+    """Return the base names of the manifests whose instances are not all known. Unrelated words may be included."""
+    after_gap = (name for call, names in applied if call.state.unmodelled for name in names)
+    return {*_not_evaluated(source, applied), *_partly_evaluated(applied), *_alternatives(applied), *after_gap}
+
+
+def fills_placeholders(content: Str, source: PackagingFile) -> bool:
+    """Return whether the applied `content` lacks a placeholder of its manifest."""
+    return not {*unknown_names(source.text.text)} <= {*unknown_names(content.text)}
+
+
+def edits_links(content: Str, source: PackagingFile) -> bool:
+    """Return whether the applied `content` lacks a line of its manifest that has an address or a topic."""
+    return any(map(_LINK_SETTING.search, {*source.text.text.splitlines()} - {*content.text.splitlines()}))
+
+
+def _not_evaluated(source: PackagingFile, applied: Applied) -> Iterator[str]:
+    """Yield the words of the lines that fill and apply a file, but gave no known manifest."""
+    understood = {piece.start for call, names in applied if names for word in call.words for piece in word.pieces}
+    for line in re.finditer(r"(?:.*[\\|]\r?\n)*+.*", source.text.text):
+        code = line[0].partition("#")[0]
+        if _FILLS.search(code) and _DEPLOYS.search(code) and understood.isdisjoint(range(*line.span())):
+            yield from re.findall(r"[\w.-]+", code)
+
+
+def _partly_evaluated(applied: Applied) -> Iterator[str]:
+    """Yield the manifests of a command in a loop or function that also receives unknown input."""
+    unknown = {_position(call) for call, names in applied if not names and call.stdin and call.stdin.doubt}
+    return (name for call, names in applied if _position(call) in unknown for name in names)
+
+
+def _position(call: ProgramCall) -> tuple[object, ...]:
+    return tuple((word.pieces[0].source.file, word.pieces[0].start) for word in call.words[:2])
+
+
+def _alternatives(applied: Applied) -> Iterator[str]:
+    """Yield the manifests that get different values under different undecidable conditions."""
+    uses = defaultdict(set)
+    for call, names in applied:
+        if guards := tuple(open_guards(call)):
+            for name in names:
+                uses[name].add((guards, call.stdin.text if call.stdin else call.line))
+    return (
+        name
+        for name, applications in uses.items()
+        if all(len({*column}) > 1 for column in zip(*applications, strict=True))
+    )
+
+
+def replacements(content: Str, source: PackagingFile) -> dict[str, str]:
+    """Return the text that replaces each placeholder. Return nothing if `content` has other changes."""
+    changes = dict(_changes(content, source))
+    are_placeholders = all(unknown_names(old) or re.fullmatch(r"[A-Z][A-Z0-9_-]+", old) for old in changes)
+    if content.doubt or not are_placeholders or not 0 < len(changes) <= MAX_PLACEHOLDERS:
+        return {}
+    # Check that replacing every occurrence of each placeholder reproduces the content.
+    parts = re.split(f"({any_of(changes)})", source.text.text.rstrip())
+    parts[1::2] = [changes[old] for old in parts[1::2]]
+    if sum(map(len, parts)) > len(content.value) or "".join(parts).rstrip() != content.text.rstrip():
+        return {}
+    # A line break would change the structure of the YAML. An unset variable keeps its spelling, such as `$SYS`.
+    return {old: new for old, new in changes.items() if "\n" not in new and new != f"${{{old.strip('${}')}}}"}
+
+
+def _changes(content: Str, source: PackagingFile) -> Iterator[tuple[str, str]]:
+    """Yield the old and the new text between the pieces that are copied from `source`."""
+    text, position, new = source.text.text, 0, ""
+    for piece in content.pieces:
+        is_own = piece.source.file == source.file
+        if is_own and piece.text and piece.text == text[piece.start : piece.end]:
+            if text[position : piece.start] != new:
+                # `sed` writes its own line break after a changed line.
+                yield text[position : piece.start].removesuffix("\n"), new.removesuffix("\n")
+            position, new = piece.end, ""
+        else:
+            new += visible(piece.text)
+    if text[position:].strip():
+        yield text[position:].rstrip(), new.rstrip()

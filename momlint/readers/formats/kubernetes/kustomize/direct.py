@@ -1,33 +1,52 @@
-"""Evaluates a kustomization without running ``kustomize``."""
+"""Evaluates a kustomization without running ``kustomize``.
+
+Reads the entries of ``helmCharts`` whose workloads are derived from their values.
+"""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
+from typing import Final
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.readers.formats.allow_lists import allow_lists
 from momlint.readers.formats.filesystem import open_source
 from momlint.readers.formats.kubernetes import WORKLOADS
-from momlint.readers.formats.kubernetes.kustomize.generators import generate
-from momlint.readers.formats.kubernetes.kustomize.helm_charts import chart_releases
-from momlint.readers.formats.kubernetes.kustomize.patching import Patcher
-from momlint.readers.formats.kubernetes.kustomize.renaming import AFFIXES, reject_selection, renamed, with_affixes
-from momlint.readers.formats.kubernetes.kustomize.strategic_merge import Inexact
-from momlint.readers.formats.kubernetes.kustomize.tree import ADDING, GENERATORS, KustomizationTree
+from momlint.readers.formats.kubernetes.charts.releases import release_object
+from momlint.readers.formats.kubernetes.kustomize.patch_formats import Inexact
+from momlint.readers.formats.kubernetes.kustomize.patching import (
+    AFFIXES,
+    Patcher,
+    reject_selection,
+    renamed,
+    with_affixes,
+)
+from momlint.readers.formats.kubernetes.kustomize.tree import (
+    ADDING,
+    GENERATORS,
+    KustomizationTree,
+    derived_entries,
+    generate,
+)
+from momlint.readers.formats.kubernetes.kustomize.unapplied_patches import PATCHES
 from momlint.readers.formats.kubernetes.model.mappings import build, merged
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, labels, tables
 from momlint.readers.formats.kubernetes.parsing.app_template import as_written, expanded
 from momlint.readers.formats.kubernetes.parsing.manifests import Manifest, read_manifest
 from momlint.source.values import Invalid, Scalar, Table, rewritten, walk
+from momlint.source.yaml_values import parse
 
 MAX_OBJECTS = 20_000
 MAX_COMPONENTS = 1_000
 _ENTRIES = {**dict.fromkeys(GENERATORS, "generator"), "images": "image", "labels": "label", "replicas": "replica"}
 _SCALED = ("Deployment", "ReplicaSet", "ReplicationController", "StatefulSet")
+
+_UNREAD_KEYS: Final = ("nameTemplate", "valuesMerge")
+_GENERATED_KINDS: Final = ("", "StatefulSet", "Service", "ConfigMap", "Secret")
 
 
 def first_unsupported(tree: KustomizationTree) -> Scalar | None:
@@ -174,3 +193,35 @@ def _with_image(change: Table, key: str, value: Scalar) -> Scalar:
         return value
     version = "".join(sign + change.string(key) for sign, key in ((":", "newTag"), ("@", "digest")) if change.get(key))
     return value.with_value((change.string("newName") or name) + (version or value.value[len(name) :]))
+
+
+def chart_releases(tree: KustomizationTree, body: Table) -> Iterator[KubernetesObject]:
+    """Yield the releases of one kustomization. May raise `Invalid`."""
+    for source, entry in derived_entries(body, tree.products):
+        layers = [*entry.scalars("valuesFile"), entry.table("valuesInline"), *entry.scalars("additionalValuesFiles")]
+        values, is_changed = Table(), any(map(entry.get, _UNREAD_KEYS))
+        for layer in layers:
+            if isinstance(layer, Table):
+                values = merged(values, layer)
+            elif layer in tree.targets:
+                values = merged(values, *parse(open_source(tree.targets[layer], tree.access), unique_keys=False))
+            else:
+                is_changed = True
+        name = entry.string("releaseName") or "release-name"
+        is_changed = is_changed or _may_be_patched(tree, values.string("fullnameOverride") or name)
+        release = release_object(source, name, values, tree.products).placed(entry.string("namespace"))
+        yield replace(release, has_unread_change=is_changed)
+
+
+def _may_be_patched(tree: KustomizationTree, prefix: str) -> bool:
+    """Return whether an overlay may select the objects of a chart, whose names start with `prefix`."""
+    bodies = (body for documents in tree.documents.values() for body in documents)
+    for entry in (entry for body in bodies for field in (*PATCHES, "replicas") for entry in body.entries(field)):
+        target = entry.table("target") if isinstance(entry, Table) else Table()
+        if target and target.string("kind") in _GENERATED_KINDS and not re.fullmatch(r"[\w-]+", target.string("name")):
+            return True
+        for path, value in walk(entry):
+            text = tree.files[tree.targets[value]].decode("latin-1") if value in tree.targets else value.value
+            if re.search(rf"""name["']?: *["']?{re.escape(prefix)}""", f"{'.'.join(path)}: {text}"):
+                return True
+    return False

@@ -30,17 +30,19 @@ from momlint.readers.formats.kubernetes.kustomize.direct import (
     first_unsupported,
     unsupported_in,
 )
-from momlint.readers.formats.kubernetes.kustomize.generators import sample_contents
-from momlint.readers.formats.kubernetes.kustomize.patches import PATCHES, first_deciding, with_patched_stores
-from momlint.readers.formats.kubernetes.kustomize.strategic_merge import Inexact
+from momlint.readers.formats.kubernetes.kustomize.patch_formats import Inexact
 from momlint.readers.formats.kubernetes.kustomize.syncs import Sync, Syncs
-from momlint.readers.formats.kubernetes.kustomize.tree import KustomizationTree
+from momlint.readers.formats.kubernetes.kustomize.tree import KustomizationTree, sample_contents
+from momlint.readers.formats.kubernetes.kustomize.unapplied_patches import PATCHES, first_deciding, with_patched_stores
 from momlint.readers.formats.kubernetes.model.mappings import build, merged
 from momlint.readers.formats.kubernetes.model.objects import tables
 from momlint.readers.formats.kubernetes.parsing.app_template import as_written
-from momlint.readers.formats.kubernetes.parsing.manifests import read_manifest
+from momlint.readers.formats.kubernetes.parsing.manifests import (
+    may_concern_broker,
+    may_describe_workload,
+    read_manifest,
+)
 from momlint.readers.formats.kubernetes.parsing.relevance import mentions_broker, mentions_store
-from momlint.readers.formats.kubernetes.parsing.screening import may_concern_broker, may_describe_workload
 from momlint.readers.formats.kubernetes.rendering.output import add_rendered
 from momlint.readers.formats.kubernetes.rendering.programs import Renderer, RenderError
 from momlint.readers.formats.model import Project

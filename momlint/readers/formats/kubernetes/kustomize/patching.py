@@ -1,4 +1,12 @@
-"""Applies the patches of kustomizations to objects, and records the patches that it cannot apply exactly."""
+"""Applies the patches of kustomizations to objects, and records the patches that it cannot apply exactly.
+
+Selects the objects that a Kustomize patch applies to.
+
+Applies ``namePrefix`` and ``nameSuffix``.
+
+Kustomize updates references after it has built all overlays. An object therefore keeps its name while momlint builds
+them, and only records its `final_name`. Each function raises `Inexact` if the result could differ from Kustomize's.
+"""
 
 from __future__ import annotations
 
@@ -8,26 +16,60 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
+from momlint.base.hosts import DEFAULT_NAMESPACE
 from momlint.readers.formats.filesystem import open_source
 from momlint.readers.formats.known_products import Products
-from momlint.readers.formats.kubernetes import WORKLOADS, known_kind
-from momlint.readers.formats.kubernetes.charts.sources import may_be_derived
-from momlint.readers.formats.kubernetes.kustomize.json_patch import operated
-from momlint.readers.formats.kubernetes.kustomize.renaming import AFFIXES
-from momlint.readers.formats.kubernetes.kustomize.strategic_merge import Inexact, merged_object
-from momlint.readers.formats.kubernetes.kustomize.targets import is_named_by, is_selected
-from momlint.readers.formats.kubernetes.kustomize.tree import KustomizationTree
+from momlint.readers.formats.kubernetes import AUTOSCALER, WORKLOADS, known_kind
+from momlint.readers.formats.kubernetes.charts.releases import may_be_derived
+from momlint.readers.formats.kubernetes.kustomize.patch_formats import Inexact, merged_object, with_json_patch
+from momlint.readers.formats.kubernetes.kustomize.tree import GENERATORS, KustomizationTree
+from momlint.readers.formats.kubernetes.kustomize.unapplied_patches import PATCHES
 from momlint.readers.formats.kubernetes.model.mappings import pick, section
-from momlint.readers.formats.kubernetes.model.objects import ExpansionBudget, KubernetesObject
+from momlint.readers.formats.kubernetes.model.objects import ExpansionBudget, KubernetesObject, labels
 from momlint.readers.formats.kubernetes.parsing import app_template
 from momlint.readers.formats.kubernetes.parsing.manifests import with_variables
 from momlint.readers.formats.kubernetes.parsing.relevance import RELEASES
 from momlint.source.decoding import Text
-from momlint.source.values import Invalid, Scalar, Table, Value, overlaid, text_at
+from momlint.source.values import Invalid, Scalar, Table, Value, overlaid, text_at, walk
 from momlint.source.yaml_values import parse_values
 
 _ENTRY_KEYS: Final = frozenset(("path", "patch", "target", "options"))
 _IDENTITY: Final = (("apiVersion",), ("kind",), ("metadata", "name"), ("metadata", "namespace"))
+
+_KEYS: Final = frozenset(("group", "version", "kind", "name", "namespace", "labelSelector", "annotationSelector"))
+#: The syntax that Go and Python share, without repeated groups. With few repetitions, matching takes little time.
+_PATTERN: Final = re.compile(r"(?:[\w.|^$-]|\\[.d-]|\[\^?[\w.-]+\]|\((?!\?)|\)(?![*+])|[*+?](?![*+?])){1,200}")
+_MAX_REPETITIONS: Final = 3
+#: One term of a selector: ``app``, ``!app``, ``app!=mq`` or ``app in (a, b)``. `_satisfies` names the groups.
+_TERM: Final = re.compile(r" *(!)? *([\w./-]+) *(?:(==?|!=) *([\w.-]*)| (in|notin) *\(([\w., -]*)\))? *")
+
+AFFIXES: Final = ("namePrefix", "nameSuffix")
+#: The kinds whose references Kustomize updates.
+_REFERRERS: Final = (
+    "Deployment",
+    "StatefulSet",
+    "DaemonSet",
+    "ReplicaSet",
+    "Pod",
+    "Job",
+    "CronJob",
+    "Ingress",
+    AUTOSCALER,
+)
+#: The kind that a field names, by the last two keys of its path.
+_REFERENCES: Final = {
+    ("configMap", "name"): "ConfigMap",
+    ("configMapRef", "name"): "ConfigMap",
+    ("configMapKeyRef", "name"): "ConfigMap",
+    ("secret", "name"): "Secret",
+    ("secret", "secretName"): "Secret",
+    ("secretRef", "name"): "Secret",
+    ("secretKeyRef", "name"): "Secret",
+    ("tls", "secretName"): "Secret",
+    ("spec", "serviceName"): "Service",
+    ("backend", "serviceName"): "Service",
+    ("service", "name"): "Service",
+}
 
 
 class Patcher:
@@ -137,7 +179,7 @@ class Patcher:
             raise Inexact
         before = _with_metadata(resource, is_annotated=self._may_be_annotated(resource, field))
         if isinstance(patch, list):
-            after: Table | None = operated(before, patch)
+            after: Table | None = with_json_patch(before, patch)
         elif isinstance(patch, Table):
             may_rename = any(text_at(settings.get("options"), key) == "true" for key in settings.table("options"))
             after = merged_object(before, patch if may_rename else _without_identity(patch), resource.api_version)
@@ -227,3 +269,126 @@ def _offset_in_block(offset: int, content: Text, block: Scalar) -> int:
     line, column = content.place(offset)
     own_line = min(text.place(block.start)[0] + 1 + line, len(text.lines) - 1)
     return text.starts[own_line] + len(text.lines[own_line]) - len(content.lines[line]) + column
+
+
+def is_named_by(resource: KubernetesObject, patch: Table) -> bool:
+    """Return whether a merge patch without a target identifies an object. Any earlier namespace counts."""
+    identity = text_at(patch, "apiVersion"), text_at(patch, "kind"), text_at(patch, "metadata", "name")
+    namespace = text_at(patch, "metadata", "namespace") or DEFAULT_NAMESPACE
+    return identity == (resource.api_version, resource.kind, resource.name.value) and namespace in _namespaces(resource)
+
+
+def is_selected(resource: KubernetesObject, target: Table, *, has_known_annotations: bool) -> bool:
+    """Return whether the ``target`` of a patch selects an object. Raise `Inexact` if that is unknown."""
+    group, _, version = resource.api_version.rpartition("/")
+    for key, value in (("kind", resource.kind), ("name", resource.name.value), ("group", group), ("version", version)):
+        if not _matches(target.string(key), value):
+            return False
+    namespaces = _namespaces(resource)
+    if not any(_matches(target.string("namespace"), namespace) for namespace in (namespaces[0], namespaces[-1])):
+        return False
+    if not target.keys() <= _KEYS:
+        raise Inexact
+    by_labels, by_annotations = target.string("labelSelector"), target.string("annotationSelector")
+    # A generated object has no metadata here, but the options of its generator may give it some.
+    is_metadata_unknown = "metadata" not in resource.body or resource.has_unapplied_patch
+    # A selector cannot be decided if the labels or annotations that it tests are unknown.
+    if ((by_labels or by_annotations) and is_metadata_unknown) or (by_annotations and not has_known_annotations):
+        raise Inexact
+    metadata = resource.body.table("metadata")
+    if by_labels and not _satisfies({**labels(metadata.table("labels")), **resource.added_labels}, by_labels):
+        return False
+    return not by_annotations or _satisfies(labels(metadata.table("annotations")), by_annotations)
+
+
+def _namespaces(resource: KubernetesObject) -> tuple[str, ...]:
+    return *resource.earlier_namespaces, resource.namespace
+
+
+def _matches(pattern: str, value: str) -> bool:
+    if re.fullmatch(r"[\w-]*", pattern):
+        return pattern in ("", value)
+    if not _PATTERN.fullmatch(pattern) or len(re.findall("[*+?]", pattern)) > _MAX_REPETITIONS:
+        raise Inexact
+    try:
+        return re.fullmatch(pattern, value) is not None
+    except re.error as error:
+        raise Inexact from error
+
+
+def _satisfies(pairs: Mapping[str, str], selector: str) -> bool:
+    """Return whether labels or annotations satisfy every term of a selector. Raise `Inexact` for a malformed term."""
+    # Split at the commas outside brackets.
+    for term in re.split(r",(?![^()]*\))", selector):
+        match = _TERM.fullmatch(term)
+        if match is None:
+            raise Inexact
+        negation, key, comparison, value, membership, values = match.groups()
+        if comparison:
+            holds = pairs.get(key) == value
+        elif membership:
+            holds = pairs.get(key) in [item.strip() for item in values.split(",")]
+        else:
+            holds = key in pairs
+        is_negated = bool(negation) or comparison == "!=" or membership == "notin"
+        if holds == is_negated:
+            return False
+    return True
+
+
+def with_affixes(resources: Sequence[KubernetesObject], body: Table) -> list[KubernetesObject]:
+    """Record the names that one kustomization gives its objects."""
+    prefix, suffix = map(body.string, AFFIXES)
+    if not (prefix or suffix):
+        return [*resources]
+    names = {resource: prefix + (resource.final_name or resource.name.value) + suffix for resource in resources}
+    # These two fields apply after the affixes, so they may select an object by its new name.
+    late = (entry for field in ("replicas", "patchesJson6902") for entry in walk(body.get(field)))
+    selected = [value.value for path, value in late if path[-1:] == ("name",)]
+    if any(name in names.values() or not re.fullmatch(r"[\w.-]+", name) for name in selected):
+        raise Inexact
+    return [replace(resource, final_name=names[resource]) for resource in resources]
+
+
+def reject_selection(resources: Sequence[KubernetesObject], body: Table) -> None:
+    """Raise `Inexact` if a kustomization may select an object by the name that its base has given it."""
+    if not any(resource.final_name for resource in resources):
+        return
+    merges = any("behavior" in path for field in GENERATORS for path, _ in walk(body.get(field)))
+    if merges or any(map(body.get, (*PATCHES, "replicas"))):
+        raise Inexact
+
+
+def renamed(resources: Sequence[KubernetesObject]) -> list[KubernetesObject]:
+    """Give the objects their final names, and update the references to them."""
+    names = {resource.key: resource.final_name for resource in resources}
+    if not any(names.values()):
+        return [*resources]
+    # Two copies of a base make references ambiguous. The readers of custom resources also search files for names.
+    if len(names) < len(resources) or any(resource.operator and resource.final_name for resource in resources):
+        raise Inexact
+    results = []
+    for resource in resources:
+        body = resource.body
+        if resource.kind in _REFERRERS:
+            body = _with_references(body, "", resource.namespace, names)
+        name = resource.name.with_value(resource.final_name) if resource.final_name else resource.name
+        results.append(replace(resource, name=name, body=body, final_name=""))
+    return results
+
+
+def _with_references(table: Table, parent: str, namespace: str, names: Mapping[tuple[str, str, str], str]) -> Table:
+    """Copy the mapping under the key `parent`. `names` holds the new name of each object, by its key."""
+
+    def updated(key: str, value: Value) -> Value:
+        if isinstance(value, Table):
+            return _with_references(value, key, namespace, names)
+        if isinstance(value, list):
+            return [updated(key, item) for item in value]
+        is_scale_target = (parent, key) == ("scaleTargetRef", "name")
+        kind = text_at(table, "kind") if is_scale_target else _REFERENCES.get((parent, key), "")
+        if isinstance(value, Scalar) and (name := names.get((kind, namespace, value.value))):
+            return value.with_value(name)
+        return value
+
+    return Table((table.at[key], updated(key, value)) for key, value in table.items())

@@ -16,10 +16,10 @@ from momlint.readers.formats.kubernetes import KUSTOMIZATIONS
 from momlint.readers.formats.kubernetes.discovery.gitops import save_output
 from momlint.readers.formats.kubernetes.discovery.repository import ManifestRepository, text_of
 from momlint.readers.formats.kubernetes.kustomize.direct import after_sync, unsupported_in
-from momlint.readers.formats.kubernetes.kustomize.patches import first_deciding, with_patched_stores
 from momlint.readers.formats.kubernetes.kustomize.patching import Patcher
 from momlint.readers.formats.kubernetes.kustomize.syncs import Sync, Syncs
 from momlint.readers.formats.kubernetes.kustomize.tree import KustomizationTree
+from momlint.readers.formats.kubernetes.kustomize.unapplied_patches import first_deciding, with_patched_stores
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject
 from momlint.readers.formats.kubernetes.parsing.app_template import as_written
 from momlint.readers.formats.kubernetes.parsing.manifests import Manifest

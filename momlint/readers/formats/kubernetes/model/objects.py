@@ -1,4 +1,7 @@
-"""Kubernetes objects, and the values of ConfigMaps and Secrets."""
+"""Kubernetes objects, and the values of ConfigMaps and Secrets.
+
+Marks the values of a Kubernetes Secret as credentials, whatever their keys.
+"""
 
 from __future__ import annotations
 
@@ -14,14 +17,18 @@ from momlint.base.hosts import DEFAULT_NAMESPACE
 from momlint.base.loading import load
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
-from momlint.readers.formats.kubernetes.model.credentials import mark_secret
 from momlint.readers.formats.packaging import Operator
+from momlint.source.credentials import mark, mark_written
 from momlint.source.generated_text import MAX_CHARACTERS
 from momlint.source.placeholders import MAX_NAME_LENGTH
 from momlint.source.values import InterpolationEdit, Invalid, Scalar, Table, table_of, walk
 
 #: The longest string that variables may expand to. A ConfigMap holds about as much.
 MAX_EXPANDED = 1_000_000
+
+#: A broker's configuration and a URL stay visible, because findings point into them. Patterns mask their secrets.
+_CONFIG_KEY = re.compile(r".*\.(?:conf|config|cfg|hocon|json|properties|sh|toml|xml|ya?ml)")
+_URL = re.compile(r"\w{1,20}://\S*")
 
 
 @dataclass(eq=False)
@@ -213,3 +220,17 @@ def sites_of(objects: Sequence[KubernetesObject]) -> dict[KubernetesObject, str]
     """Return the site of each object that has a namesake at another site. They are not versions of one object."""
     finders = dict.fromkeys(item.operator.sites for item in objects if item.operator and item.operator.sites)
     return {item: site for finder in finders for item, site in load(finder)(objects).items()}
+
+
+def mark_secret(body: Table) -> None:
+    """Mark the values of ``stringData``. Skip a block or a whole file, which shares no line with other text."""
+    values = body.get("stringData")
+    if not isinstance(values, Table):
+        return
+    for key, scalar in values.items():
+        if not isinstance(scalar, Scalar) or _CONFIG_KEY.fullmatch(key) or _URL.fullmatch(scalar.value):
+            continue
+        text = scalar.source.text
+        is_document = text.text.startswith(("|", ">"), scalar.start) or scalar.value == text.text
+        if not (is_document or scalar.unset or mark_written(scalar.value, text, scalar.start, scalar.end)):
+            mark(text, scalar.start, scalar.end)

@@ -23,7 +23,7 @@ from momlint.readers.formats.kubernetes import (
     operator_of,
     without_blobs,
 )
-from momlint.readers.formats.kubernetes.charts.sources import may_be_derived
+from momlint.readers.formats.kubernetes.charts.releases import may_be_derived
 from momlint.readers.formats.kubernetes.model.external_secrets import template_holders, templated_secret
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject
 from momlint.source.values import walk

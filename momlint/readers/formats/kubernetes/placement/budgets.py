@@ -12,19 +12,20 @@ from momlint.base.phrasing import phrase
 from momlint.model.facts.stores import DisruptionBudget, StoreSetting
 from momlint.readers.formats.kubernetes import BUDGET
 from momlint.readers.formats.kubernetes.admission.refusals import Refusal
-from momlint.readers.formats.kubernetes.admission.review import has_removed_version, review_budget
-from momlint.readers.formats.kubernetes.admission.shapes import schema
-from momlint.readers.formats.kubernetes.model.cluster import KubernetesCluster
+from momlint.readers.formats.kubernetes.admission.review import has_removed_version, review_budget, schema
+from momlint.readers.formats.kubernetes.model.cluster import Budget, KubernetesCluster, PodSet, doubt_about
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, number
-from momlint.readers.formats.kubernetes.model.pod_sets import Budget, PodSet, doubt_about
-from momlint.readers.formats.kubernetes.placement.matching import Matches, PodIndex, share_namespace, wanted_values
-from momlint.readers.formats.kubernetes.placement.missed_members import (
+from momlint.readers.formats.kubernetes.placement.rules import PodRules, selector_text
+from momlint.readers.formats.kubernetes.placement.selectors import (
+    Matches,
+    PodIndex,
+    Relation,
     missed_members,
     names_cluster,
     names_other_workload,
+    share_namespace,
+    wanted_values,
 )
-from momlint.readers.formats.kubernetes.placement.neighbours import Relation
-from momlint.readers.formats.kubernetes.placement.rules import PodRules, selector_text
 from momlint.readers.formats.kubernetes.policies.reading import read_selector
 from momlint.readers.formats.reachability import UNREADABLE, Selector
 from momlint.source.values import Invalid, Scalar, Table, walk

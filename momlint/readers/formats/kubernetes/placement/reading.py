@@ -12,16 +12,12 @@ from momlint.readers.formats.kubernetes import WORKLOADS
 from momlint.readers.formats.kubernetes.admission.brokers import add_review
 from momlint.readers.formats.kubernetes.admission.review import review_rules
 from momlint.readers.formats.kubernetes.discovery.repository import ManifestRepository
-from momlint.readers.formats.kubernetes.model.cluster import KubernetesCluster, Pod
+from momlint.readers.formats.kubernetes.model.cluster import ALL_ASPECTS, SCHEDULING, KubernetesCluster, Pod, PodSet
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject
-from momlint.readers.formats.kubernetes.model.pod_sets import ALL_ASPECTS, SCHEDULING, PodSet
+from momlint.readers.formats.kubernetes.placement.affinity import TermReader, add_host_ports, add_pins
 from momlint.readers.formats.kubernetes.placement.budgets import BudgetReader
-from momlint.readers.formats.kubernetes.placement.matching import PodIndex
-from momlint.readers.formats.kubernetes.placement.neighbours import Neighbours
-from momlint.readers.formats.kubernetes.placement.pins import add_host_ports, add_pins
 from momlint.readers.formats.kubernetes.placement.rules import PodRules
-from momlint.readers.formats.kubernetes.placement.terms import TermReader
-from momlint.readers.formats.kubernetes.placement.workload_sets import workload_set
+from momlint.readers.formats.kubernetes.placement.selectors import Neighbours, PodIndex, workload_set
 from momlint.readers.formats.model import Service
 from momlint.source.values import Invalid, text_at
 

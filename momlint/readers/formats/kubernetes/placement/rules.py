@@ -16,7 +16,7 @@ from momlint.model.facts.stores import (
     PlacementNote,
     SpreadRule,
 )
-from momlint.readers.formats.kubernetes.model.pod_sets import HOSTNAME, REQUIRED, ZONE, PodSet
+from momlint.readers.formats.kubernetes.model.cluster import HOSTNAME, REQUIRED, ZONE, PodSet
 from momlint.readers.formats.kubernetes.policies.advice import flow
 
 

@@ -3,10 +3,13 @@
 A pod is *isolated* in a direction once any policy selects it. It then accepts only the traffic that one of the
 selecting policies allows. An *allowance* is one peer of a rule, with the rule's ports. A result of None means that the
 repository does not show the answer.
+
+Decides whether an egress rule lets a pod reach the cluster's DNS server. A result of None means unknown.
 """
 
 from __future__ import annotations
 
+import re
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cached_property
@@ -15,6 +18,7 @@ from typing import NamedTuple
 from momlint.readers.formats.kubernetes.policies.selectors import PodEndpoint, SelectorIndex, all_of, any_of, is_known
 from momlint.readers.formats.reachability import (
     NAMESPACE_NAME,
+    OF_NAMESPACE,
     Allowance,
     Creator,
     DirectedPolicy,
@@ -28,6 +32,12 @@ from momlint.readers.formats.reachability import (
 
 #: Linkerd and Istio's ambient mode carry the traffic of all ports to these.
 _MESH_PORTS = (4143, 15008)
+
+#: The labels of CoreDNS in most distributions.
+_USUAL_LABELS = {NAMESPACE_NAME: "kube-system", "k8s-app": "kube-dns"}
+#: OpenShift's server listens on 5353.
+_PORT, _OTHER_PORT = 53, 5353
+_SYSTEM = re.compile(r"dns|^kube-|^openshift|system")
 
 
 class Scoped(NamedTuple):
@@ -142,3 +152,39 @@ class PolicySet:
 
 def _in_namespace(namespace: Namespace) -> Selector:
     return (SelectorTerm(NAMESPACE_NAME, "In", frozenset([namespace.name])),) if is_known(namespace) else ()
+
+
+def allows_dns(allowance: Allowance, namespace: Namespace) -> bool | None:
+    """Return whether an allowance of a pod in `namespace` reaches the DNS server.
+
+    The repository does not show that server. False therefore means that the rule names other ports, or names the
+    namespaces or pods of an application.
+    """
+    has_port = not allowance.ports or any_of(map(_has_port, allowance.ports))
+    is_near: bool | None = True
+    if allowance.is_local:
+        is_near = None if _SYSTEM.search(namespace.name) else False
+    return all_of((has_port, is_near, *map(_selects_server, allowance.peer)))
+
+
+def _has_port(ports: Ports) -> bool | None:
+    if not ports.protocol:
+        return None
+    if ports.name:
+        return None if "dns" in ports.name else False
+    if ports.first <= _PORT <= ports.last:
+        return True if ports.protocol == "UDP" else None
+    return None if ports.first <= _OTHER_PORT <= ports.last else False
+
+
+def _selects_server(term: SelectorTerm) -> bool | None:
+    if term.operator != "In":
+        return None
+    if _USUAL_LABELS.get(term.key) in term.values:
+        return True
+    is_name = term.key == NAMESPACE_NAME or (not term.key.startswith(OF_NAMESPACE) and _is_name_key(term.key))
+    return False if is_name and not any(map(_SYSTEM.search, term.values)) else None
+
+
+def _is_name_key(key: str) -> bool:
+    return key in ("app", "k8s-app", "name", "app.kubernetes.io/name")

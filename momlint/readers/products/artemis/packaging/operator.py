@@ -8,7 +8,7 @@ from typing import Final
 
 from momlint.base.phrasing import phrase
 from momlint.readers.formats.filesystem import Volume
-from momlint.readers.formats.kubernetes.addresses.outer_names import route_host
+from momlint.readers.formats.kubernetes.addresses.networks import route_host
 from momlint.readers.formats.kubernetes.model.cluster import KubernetesCluster, Pod
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, labels, tables
 from momlint.readers.formats.strings import unknown_value

@@ -12,8 +12,7 @@ from functools import cached_property
 from typing import Final, NamedTuple
 
 from momlint.readers.formats.containers import MAX_NAMED_REPLICAS, ApiRequest
-from momlint.readers.formats.kubernetes.charts.values import ChartValues
-from momlint.readers.formats.kubernetes.charts.workloads import ChartOutput, ChartService, ChartWorkload
+from momlint.readers.formats.kubernetes.charts.adapters import ChartOutput, ChartService, ChartValues, ChartWorkload
 from momlint.readers.formats.kubernetes.model.mappings import build, is_on
 from momlint.readers.formats.kubernetes.model.objects import strings, tables
 from momlint.readers.formats.kubernetes.model.workloads import POD_NAME

@@ -17,10 +17,9 @@ from momlint.model.facts.stores import Coordinator, DataFolder, Racks, Store, St
 from momlint.readers.formats.containers import MAX_NAMED_REPLICAS
 from momlint.readers.formats.kubernetes.addresses.claims import addresses_in
 from momlint.readers.formats.kubernetes.admission.refusals import switch_at
-from momlint.readers.formats.kubernetes.model.cluster import Pod
+from momlint.readers.formats.kubernetes.model.cluster import Budget, Pod, PodSet, doubt_about
 from momlint.readers.formats.kubernetes.model.mappings import build, pick, section
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, labels, number
-from momlint.readers.formats.kubernetes.model.pod_sets import Budget, PodSet, doubt_about
 from momlint.readers.formats.kubernetes.model.workloads import POD_NAME, replica_count
 from momlint.readers.formats.kubernetes.placement.budgets import generated_budget
 from momlint.readers.products.kafka.model.acls import Authoriser, is_unknown

@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from momlint.base.phrasing import phrase
-from momlint.readers.formats.kubernetes.addresses.outer_names import route_host
+from momlint.readers.formats.kubernetes.addresses.networks import route_host
 from momlint.readers.formats.kubernetes.admission.refusals import Refusal, is_placeholder, lacks, missing, switch_at
 from momlint.readers.formats.kubernetes.model.cluster import dns_names
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject

@@ -17,8 +17,7 @@ from momlint.base.hosts import DEFAULT_NAMESPACE
 from momlint.base.versions import CURRENT
 from momlint.readers.formats.containers import ApiRequest
 from momlint.readers.formats.kubernetes.admission.refusals import is_test_data
-from momlint.readers.formats.kubernetes.discovery.inventory import inventory_of, listed_elsewhere
-from momlint.readers.formats.kubernetes.discovery.misspelt_clusters import meant_cluster
+from momlint.readers.formats.kubernetes.discovery.custom_resources import inventory_of, listed_elsewhere, meant_cluster
 from momlint.readers.formats.kubernetes.discovery.repository import environment_of, words_of
 from momlint.readers.formats.kubernetes.model.cluster import KubernetesCluster, Pod, dns_names
 from momlint.readers.formats.kubernetes.model.mappings import build

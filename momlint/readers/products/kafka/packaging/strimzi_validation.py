@@ -23,7 +23,7 @@ from momlint.readers.formats.kubernetes.admission.refusals import (
     lacks,
     missing,
 )
-from momlint.readers.formats.kubernetes.discovery.inventory import ListedObject, inventory_of, listed_elsewhere
+from momlint.readers.formats.kubernetes.discovery.custom_resources import ListedObject, inventory_of, listed_elsewhere
 from momlint.readers.formats.kubernetes.model.cluster import KubernetesCluster
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, number
 from momlint.readers.products.catalogues.resources import resource_problems

@@ -7,7 +7,7 @@ from typing import Final
 
 from momlint.base.phrasing import phrase
 from momlint.readers.formats.containers import MAX_REPLICAS
-from momlint.readers.formats.kubernetes.addresses.outer_names import route_host
+from momlint.readers.formats.kubernetes.addresses.networks import route_host
 from momlint.readers.formats.kubernetes.model.cluster import KubernetesCluster, Pod
 from momlint.readers.formats.kubernetes.model.mappings import pick
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, number, tables

@@ -10,8 +10,7 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from momlint.readers.formats.kubernetes.charts.values import ChartValues
-from momlint.readers.formats.kubernetes.charts.workloads import ChartOutput, ChartService, ChartWorkload
+from momlint.readers.formats.kubernetes.charts.adapters import ChartOutput, ChartService, ChartValues, ChartWorkload
 from momlint.readers.formats.kubernetes.model.mappings import build
 from momlint.readers.formats.kubernetes.model.objects import strings, tables
 from momlint.readers.products import bitnami_charts

@@ -18,12 +18,18 @@ from typing import Final, TypeAlias
 from momlint.base.phrasing import phrase
 from momlint.readers.formats.filesystem import Volume
 from momlint.readers.formats.kubernetes.addresses.claims import addresses_in
-from momlint.readers.formats.kubernetes.model.cluster import KubernetesCluster, Pod, dns_names
+from momlint.readers.formats.kubernetes.model.cluster import (
+    ZONE,
+    KubernetesCluster,
+    Pod,
+    PodSet,
+    dns_names,
+    doubt_about,
+)
 from momlint.readers.formats.kubernetes.model.mappings import build, merged, pick, section
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, labels, number, tables
-from momlint.readers.formats.kubernetes.model.pod_sets import ZONE, PodSet, doubt_about
 from momlint.readers.formats.kubernetes.model.workloads import replica_count
-from momlint.readers.formats.kubernetes.placement.workload_sets import stateful_pods
+from momlint.readers.formats.kubernetes.placement.selectors import stateful_pods
 from momlint.readers.formats.setups import Setup
 from momlint.readers.products.rabbitmq.nodes.node_config import OPERATOR_PLUGINS_FILE
 from momlint.readers.products.rabbitmq.nodes.node_facts import DATA_FOLDER, ENVIRONMENT_FILE

@@ -20,7 +20,7 @@ from momlint.base.spelling import is_slip
 from momlint.findings import Problem, Related
 from momlint.readers.checks.certainty import graded
 from momlint.readers.formats.kubernetes.admission.refusals import Refusal, lacks, missing, switch_at
-from momlint.readers.formats.kubernetes.discovery.inventory import inventory_of, listed_elsewhere
+from momlint.readers.formats.kubernetes.discovery.custom_resources import inventory_of, listed_elsewhere
 from momlint.readers.formats.kubernetes.model.cluster import KubernetesCluster
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, number
 from momlint.readers.products.catalogues.resources import resource_problems

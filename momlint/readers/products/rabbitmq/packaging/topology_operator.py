@@ -16,8 +16,7 @@ from momlint.model.network.addresses import read_address
 from momlint.model.network.locations import TOP
 from momlint.readers.formats.containers import ApiRequest
 from momlint.readers.formats.kubernetes.admission.refusals import Refusal, is_final
-from momlint.readers.formats.kubernetes.discovery.inventory import listed_elsewhere
-from momlint.readers.formats.kubernetes.discovery.misspelt_clusters import meant_cluster
+from momlint.readers.formats.kubernetes.discovery.custom_resources import listed_elsewhere, meant_cluster
 from momlint.readers.formats.kubernetes.model.cluster import KubernetesCluster, dns_names
 from momlint.readers.formats.kubernetes.model.mappings import merged
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, unknown

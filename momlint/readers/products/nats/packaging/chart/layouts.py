@@ -14,7 +14,7 @@ from momlint.base.versions import Version
 from momlint.readers.formats.filesystem import FixedValues, Volume
 from momlint.readers.formats.kubernetes.model.mappings import build, is_on, merged, pick, section
 from momlint.readers.formats.kubernetes.model.objects import number
-from momlint.readers.formats.kubernetes.model.value_patches import customised
+from momlint.readers.formats.kubernetes.model.patches import customised
 from momlint.source.values import Invalid, Scalar, Table, Value, rewritten, walk
 
 MAX_REPLICAS = 50

@@ -17,15 +17,14 @@ from momlint.base.phrasing import phrase
 from momlint.base.versions import parse_version
 from momlint.findings import Problem
 from momlint.readers.formats.kubernetes import BUDGET
-from momlint.readers.formats.kubernetes.charts.workloads import CHART_LABELS
-from momlint.readers.formats.kubernetes.model.cluster import Pod
+from momlint.readers.formats.kubernetes.charts.adapters import CHART_LABELS
+from momlint.readers.formats.kubernetes.model.cluster import Budget, Pod, PodSet, doubt_about
 from momlint.readers.formats.kubernetes.model.mappings import build, is_on, merged, section
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, labels, tables
-from momlint.readers.formats.kubernetes.model.pod_sets import Budget, PodSet, doubt_about
-from momlint.readers.formats.kubernetes.model.value_patches import customised
+from momlint.readers.formats.kubernetes.model.patches import customised
 from momlint.readers.formats.kubernetes.model.workloads import replica_count
 from momlint.readers.formats.kubernetes.placement.budgets import generated_budget
-from momlint.readers.formats.kubernetes.placement.workload_sets import stateful_pods
+from momlint.readers.formats.kubernetes.placement.selectors import stateful_pods
 from momlint.readers.products.nats.packaging.chart import layouts
 from momlint.readers.products.nats.packaging.chart.layouts import Servers
 from momlint.readers.products.nats.server import WholeConfiguration

@@ -28,7 +28,7 @@ from momlint.readers.formats.kubernetes.discovery.repository import ManifestRepo
 from momlint.readers.formats.kubernetes.model.cluster import dns_names
 from momlint.readers.formats.kubernetes.model.mappings import build, is_on, merged, section
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, tables
-from momlint.readers.formats.kubernetes.model.value_patches import with_setting
+from momlint.readers.formats.kubernetes.model.patches import with_setting
 from momlint.readers.formats.kubernetes.parsing.manifests import read_manifest
 from momlint.readers.formats.model import Project
 from momlint.readers.products.nats.packaging.chart.layouts import is_current, is_legacy

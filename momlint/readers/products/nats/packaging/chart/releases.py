@@ -4,12 +4,10 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from momlint.readers.formats.kubernetes.charts.releases import release_of
-from momlint.readers.formats.kubernetes.charts.sources import ChartSource, sources_of
+from momlint.readers.formats.kubernetes.charts.releases import ChartSource, release_of, sources_of
 from momlint.readers.formats.kubernetes.discovery.repository import ManifestRepository
-from momlint.readers.formats.kubernetes.model.cluster import KubernetesCluster
+from momlint.readers.formats.kubernetes.model.cluster import KubernetesCluster, doubt_about
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject
-from momlint.readers.formats.kubernetes.model.pod_sets import doubt_about
 from momlint.readers.products.nats.packaging.chart.pods import NatsRelease, read_pods
 from momlint.source.values import walk
 

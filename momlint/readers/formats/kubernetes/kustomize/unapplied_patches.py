@@ -15,7 +15,7 @@ from momlint.readers.formats.kubernetes import CONFIG_KINDS, EXTERNAL_SECRET, RO
 from momlint.readers.formats.kubernetes.discovery.repository import text_of
 from momlint.readers.formats.kubernetes.model.external_secrets import templated_secret
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject
-from momlint.readers.formats.kubernetes.model.patched_fields import MERGED, is_harmless
+from momlint.readers.formats.kubernetes.model.patches import MERGED, is_harmless
 from momlint.readers.formats.kubernetes.parsing.relevance import (
     is_relevant,
     may_link,

@@ -1,6 +1,8 @@
 """Finds the releases that Flux HelmRelease objects declare.
 
 A sync is the object that deploys a folder, such as a Flux Kustomization. It may substitute variables.
+
+Finds the releases that Argo CD Applications and ApplicationSets declare.
 """
 
 from __future__ import annotations
@@ -13,18 +15,17 @@ from itertools import islice, product
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.readers.formats.helm.releases import PASS_VALUES, HelmChartRelease, ValuesPath
-from momlint.readers.formats.kubernetes.discovery.gitops import flux_objects, unlisted
+from momlint.readers.formats.kubernetes.discovery.gitops import ArgoApplication, applications, flux_objects, unlisted
 from momlint.readers.formats.kubernetes.discovery.repository import ManifestRepository, text_of
-from momlint.readers.formats.kubernetes.kustomize.stores import overlays_of, stores
-from momlint.readers.formats.kubernetes.kustomize.syncs import MAX_ALTERNATIVES, Sync, Syncs
+from momlint.readers.formats.kubernetes.kustomize.syncs import MAX_ALTERNATIVES, Sync, Syncs, overlays_of, stores
 from momlint.readers.formats.kubernetes.model.mappings import is_on, merged, section
 from momlint.readers.formats.kubernetes.model.objects import tables
-from momlint.source.values import Invalid, Scalar, Table, folder_of, rewritten, walk
+from momlint.source.values import Invalid, Scalar, Table, folder_of, join, rewritten, walk
 
 _GROUP = "helm.toolkit.fluxcd.io"
 
 
-def find(repository: ManifestRepository) -> Iterator[HelmChartRelease]:
+def flux_releases(repository: ManifestRepository) -> Iterator[HelmChartRelease]:
     """Yield each HelmRelease, after the patches of overlays and the substitutions of Flux."""
     objects = [*flux_objects(repository, "HelmRelease", _GROUP)]
     whole = [body for body in objects if _chart_of(body)]
@@ -93,7 +94,7 @@ def _changes_values(entry: Table, name: str, repository: ManifestRepository) -> 
     if isinstance(path, Scalar) and (file := path.path()) in repository.files:
         text = repository.source(file or "").text.text
         if re.search(rf"(?m)^  name: {re.escape(name)}$", text):
-            return None  # `find` applies it.
+            return None  # `flux_releases` applies it.
     is_target = "HelmRelease" in f"{text_of(entry, 'target.kind')} {text}" and (
         target == name or not re.fullmatch(r"[\w-]+", target)
     )
@@ -153,3 +154,48 @@ def _namespace(repository: ManifestRepository, file: str) -> str:
     kustomization = f"{folder_of(file)}/kustomization.yaml".removeprefix("./")
     documents = repository.documents(kustomization) if kustomization in repository.files else []
     return text_of(documents[0], "namespace") if documents else ""
+
+
+def argo_releases(repository: ManifestRepository) -> Iterator[HelmChartRelease]:
+    """Yield a release for each source. One whose path is no chart matches none."""
+    for application in applications(repository):
+        source = application.source
+        chart = source.get("chart") or source.get("path")
+        if isinstance(chart, Scalar):
+            is_packaged = bool(source.get("chart"))
+            release = HelmChartRelease(
+                chart, gaps=[*application.gaps], words=application.words, is_packaged=is_packaged, is_declared=True
+            )
+            try:
+                _read(release, application, repository)
+            except Invalid as error:
+                release.gaps.append(error.problem)
+            yield release
+
+
+def _read(release: HelmChartRelease, application: ArgoApplication, repository: ManifestRepository) -> None:
+    """Fill a release with the name, namespace, values and parameters from the ``helm`` section of an application."""
+    helm = application.source.table("helm")
+    release.gaps += unlisted(helm, "argo", "helm", "helm template")
+    release.name = helm.string("releaseName") or text_of(application.body, "metadata.name")
+    release.namespace = helm.string("namespace") or text_of(application.body, "spec.destination.namespace")
+    tops = repository.folders_above(release.file)[::-1]
+    folders = [join(top, release.chart.value) for top in tops]
+    if not release.chart.unset:
+        folders = [*filter(None, [repository.from_top(release.chart)])]
+
+    def located(path: Scalar) -> ValuesPath:
+        # `$REF/PATH` and `/PATH` start at the top of a Git repository.
+        prefix = re.match(r"\$\w+/|/", path.value)
+        relative = path.with_value(path.value[prefix.end() :]) if prefix else path
+        return ValuesPath(relative, tops if prefix else folders, is_on(helm, "ignoreMissingValueFiles"))
+
+    release.values += map(located, helm.scalars("valueFiles"))
+    if inline := helm.table("valuesObject") or helm.scalar("values"):
+        release.values.append(inline)
+    for parameter in tables(helm, "parameters"):
+        if name := parameter.scalar("name"):
+            release.set("set-string" if is_on(parameter, "forceString") else "set", name, parameter.scalar("value"))
+    for parameter in tables(helm, "fileParameters"):
+        if (name := parameter.scalar("name")) and (path := parameter.scalar("path")):
+            release.set_file(name, located(path), repository)

@@ -18,9 +18,8 @@ from momlint.base.components import connected
 from momlint.base.environments import are_apart, environments_in
 from momlint.base.labels import reserve
 from momlint.readers.formats.kubernetes import AUTHENTICATIONS, CONFIG_KINDS, SCALERS, WORKLOADS
-from momlint.readers.formats.kubernetes.building.applications import with_releases
+from momlint.readers.formats.kubernetes.building.applications import scaler_references, with_releases
 from momlint.readers.formats.kubernetes.building.installations import InstalledObjects, application_projects
-from momlint.readers.formats.kubernetes.building.scalers import scaler_references
 from momlint.readers.formats.kubernetes.commands.evaluation import DeploymentScripts
 from momlint.readers.formats.kubernetes.commands.instances import deployed
 from momlint.readers.formats.kubernetes.kustomize.direct import after_sync, unsupported_in
@@ -28,9 +27,8 @@ from momlint.readers.formats.kubernetes.kustomize.patching import Patcher
 from momlint.readers.formats.kubernetes.kustomize.plain import is_omitted
 from momlint.readers.formats.kubernetes.kustomize.syncs import Sync, Syncs
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject
-from momlint.readers.formats.kubernetes.parsing.manifests import Manifest, is_template, read_manifest
+from momlint.readers.formats.kubernetes.parsing.manifests import Manifest, is_template, may_hold_value, read_manifest
 from momlint.readers.formats.kubernetes.parsing.relevance import references
-from momlint.readers.formats.kubernetes.parsing.screening import may_hold_value
 from momlint.readers.formats.model import Project
 from momlint.source.values import Invalid, folder_of, join
 

@@ -1,1 +1,0 @@
-"""Decides which plain manifests are applied together. Start with `grouping`."""

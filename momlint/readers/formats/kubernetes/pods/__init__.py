@@ -1,1 +1,0 @@
-"""Reads the containers of a pod, with their variables and volumes. Start with `containers`."""
