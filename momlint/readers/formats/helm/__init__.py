@@ -1,7 +1,7 @@
 """Reads Helm charts and their releases.
 
 This module recognises charts and helmfiles. Start with `projects`: it finds the releases with `finders`, and renders
-them with `installing` and `rendering`. `unrendered` names the workloads of the others.
+them with `rendering`. `unrendered` names the workloads of the others.
 """
 
 from __future__ import annotations

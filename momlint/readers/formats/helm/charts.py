@@ -1,8 +1,7 @@
-"""Decides from the text of a chart and its values whether it can define a link between brokers.
+"""Lists the files of a chart, and decides whether it concerns brokers and whether it can link them.
 
-This works without rendering. A *sign* of a link is a word or pattern that link definitions contain.
-
-Lists the files of a chart, and decides whether it concerns brokers.
+This needs only the text of the chart and its values, and no rendering. A *sign* of a link is a word or pattern that
+link definitions contain.
 """
 
 from __future__ import annotations

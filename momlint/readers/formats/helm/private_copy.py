@@ -1,10 +1,8 @@
 """Runs ``helm template`` on a private copy of a chart, and repairs the copy if Helm fails.
 
-Replaces the passwords that a chart generates. Each run of Helm gives others, so the deployed ones are unknown.
-
-Finds the calls of ``required`` that have stopped Helm. A call of ``fail`` is never touched.
-
-Chooses the cluster facts to pass to Helm, because ``helm template`` cannot ask a cluster.
+- ``helm template`` cannot ask a cluster, so momlint chooses the cluster's facts, such as its version and its APIs.
+- Each run of Helm generates other passwords. The deployed ones are therefore unknown, and the copy replaces them.
+- `failed_calls` finds the calls of ``required`` that have stopped Helm. A call of ``fail`` is never touched.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Builds the projects of each chart that has brokers or clients, with ``helm template`` if that is allowed.
 
-Renders the releases of a chart, and guesses values if none of them can be read and rendered.
+`installations_of` renders the releases of a chart, and guesses values if none of them can be read and rendered.
 
 If Helm fails, it runs again with a Kubernetes version that the chart accepts. A missing ``required`` value, or a
 default of an absent dependency, becomes unknown, and a finding that depends on it is a gap. A ``fail`` always counts.
@@ -77,6 +77,14 @@ def read(
     return projects + [project for file in installers for project in _remote_projects(file, catalogue)]
 
 
+def read_commands(
+    files: Sequence[str], access: Access, variables: Mapping[str, str], products: Products
+) -> list[Project]:
+    """Return the projects of the files whose commands install a chart with an adapter."""
+    catalogue = ReleaseCatalogue(ManifestRepository(files[0], access, variables, products))
+    return [project for file in files for project in _remote_projects(file, catalogue)]
+
+
 def _renderer(chart: Chart, settings: RenderSettings | None, variables: Mapping[str, str]) -> ChartRenderer | Cause:
     """Return the renderer of a chart, or else the reason why it has none."""
     if settings is None:
@@ -85,14 +93,6 @@ def _renderer(chart: Chart, settings: RenderSettings | None, variables: Mapping[
     if missing := helm.why_missing():
         return Cause(f"{NOT_RENDERED.reason}: {missing}", missing.help)
     return ChartRenderer(chart, helm, variables)
-
-
-def read_commands(
-    files: Sequence[str], access: Access, variables: Mapping[str, str], products: Products
-) -> list[Project]:
-    """Return the projects of the files whose commands install a chart with an adapter."""
-    catalogue = ReleaseCatalogue(ManifestRepository(files[0], access, variables, products))
-    return [project for file in files for project in _remote_projects(file, catalogue)]
 
 
 def _remote_projects(file: str, catalogue: ReleaseCatalogue) -> list[Project]:

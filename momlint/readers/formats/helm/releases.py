@@ -1,11 +1,10 @@
-"""Merges the values of a release, as Helm does.
+"""Describes a Helm release, which is a chart with its values, and merges those values as Helm does.
 
-A release is a chart with its values. The modules in `momlint.readers.formats.helm.finders` create the records.
+The modules in `momlint.readers.formats.helm.finders` create the records.
 
-Chooses values for the variables in the paths of a release's values files, so that each file is used at least once.
-
-With ``size/${SIZE}.yaml`` and ``region/${REGION}.yaml``, three sizes and three regions give three combinations, not
-nine. A *match* holds the values with which one path names an existing file.
+The path of a values file may contain variables. `covering_combinations` chooses their values so that each file is used
+at least once. With ``size/${SIZE}.yaml`` and ``region/${REGION}.yaml``, three sizes and three regions give three
+combinations, not nine. A *match* holds the values with which one path names an existing file.
 """
 
 from __future__ import annotations

@@ -1,8 +1,6 @@
-"""Turns one release of a chart into Kubernetes objects.
+"""Turns one release of a chart into Kubernetes objects, and lists the guesses behind them.
 
 `momlint.readers.formats.helm.private_copy` runs Helm for that.
-
-Lists the guesses behind a rendered release, each with the alternatives that could remove a fault.
 
 If the values are guessed, every finding depends on that guess. For the other guesses, momlint renders the chart again
 with plausible alternatives, such as the namespaces that the chart names. A fault stays an error if it is present in all

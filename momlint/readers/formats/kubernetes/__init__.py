@@ -4,9 +4,9 @@ This module recognises manifests. Start with `projects`, which groups the files.
 
 - `model` defines the objects, and `discovery` searches the repository.
 - `charts` expands the releases of known charts, and `parsing` reads manifests.
-- `policies`, `addresses`, `pods`, `admission` and `placement` each read one aspect of a workload.
+- `policies`, `addresses`, `containers`, `admission` and `placement` each read one aspect of a workload.
 - `building` converts a set of objects to a project.
-- `commands`, `rendering`, `kustomize` and `groups` decide which objects are applied together.
+- `commands`, `rendering`, `kustomize`, `grouping` and `plain_applications` decide which objects are applied together.
 """
 
 from __future__ import annotations

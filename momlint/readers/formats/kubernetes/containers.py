@@ -1,10 +1,7 @@
-"""Converts a pod's container to a `Service`.
+"""Converts a pod's container to a `Service`, with its variables and volumes.
 
-Evaluates a container's ``env`` and ``envFrom``, and the ``$(NAME)`` references to them.
-
-Works out what a container keeps when its pod is recreated.
-
-Converts a container's volumes to mounts.
+`ContainerEnvironment` evaluates ``env``, ``envFrom`` and the ``$(NAME)`` references to them. `Volumes` converts the
+volumes to mounts, and `with_storage` works out what the container keeps when its pod is recreated.
 """
 
 from __future__ import annotations

@@ -1,18 +1,16 @@
 """Groups plain manifests into the sets that are applied together.
 
-The manifests of a folder belong together, and references join folders. Files or folders *clash* if they define the same
-object. They are then alternatives, so each of them gets a set of its own. For example, ``base/``, ``dev/`` and
-``prod/`` give two sets if ``dev/`` and ``prod/`` both define the broker that ``base/`` refers to.
+The manifests of a folder belong together, and references join folders. A workload refers to its ConfigMaps and Secrets,
+a Service to the workloads that it selects, and a custom resource to its cluster. Each reference leads to the nearest
+folder that has a matching object.
 
-Finds the folders whose manifests refer to each other, so that `grouping` can put them in one project.
+Files or folders *clash* if they define the same object. They are then alternatives, so each of them gets a set of its
+own. For example, ``base/``, ``dev/`` and ``prod/`` give two sets if ``dev/`` and ``prod/`` both define the broker that
+``base/`` refers to.
 
-A workload refers to its ConfigMaps and Secrets, a Service to the workloads that it selects, and a custom resource to
-its cluster. Each reference leads to the nearest folder that has a matching object.
-
-Finds the path by which a user can limit ``--var`` to one project of plain manifests.
-
-Advice needs that path only if other projects may use the same variable. momlint assumes so if other files define
-objects of the same kind as the project's broker.
+`plain_scope` finds the path by which a user can limit ``--var`` to one set. Advice needs that path only if other
+projects may use the same variable. momlint assumes so if other files define objects of the same kind as the project's
+broker.
 """
 
 from __future__ import annotations
@@ -43,14 +41,6 @@ Definitions: TypeAlias = dict[tuple[str, ...], object]
 _REPEATABLE = (*CONFIG_KINDS, EXTERNAL_SECRET, "Service")
 
 
-class _Choice(NamedTuple):
-    """Manifests without a clash. `words` are those of their paths below the current folder."""
-
-    manifests: list[Manifest]
-    definitions: Definitions
-    words: frozenset[str]
-
-
 def groups(manifests: Sequence[Manifest]) -> dict[str, dict[str, list[Manifest]]]:
     """Return the sets by main file and variant.
 
@@ -67,6 +57,14 @@ def groups(manifests: Sequence[Manifest]) -> dict[str, dict[str, list[Manifest]]
                 seen.add(used)
                 pending.append(used)
     return projects
+
+
+class _Choice(NamedTuple):
+    """Manifests without a clash. `words` are those of their paths below the current folder."""
+
+    manifests: list[Manifest]
+    definitions: Definitions
+    words: frozenset[str]
 
 
 def _partition(manifests: Sequence[Manifest]) -> dict[str, list[list[Manifest]]]:

@@ -1,9 +1,7 @@
 """Runs the finders, and assigns their releases to the charts of a repository.
 
 A finder yields the releases that one kind of file states: a Flux or Argo CD object, a helmfile or a command. A values
-file that no stated release names is a release too.
-
-Finds the values files that no release names, such as ``values-prod.yaml``, and makes each one a release.
+file that no stated release names, such as ``values-prod.yaml``, is a release too.
 """
 
 from __future__ import annotations

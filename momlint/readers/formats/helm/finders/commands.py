@@ -1,6 +1,6 @@
 """Finds the releases that Helm commands create.
 
-Extracts the arguments of Helm commands from scripts, Makefiles, CI files and programs.
+`commands_in` extracts the arguments of those commands from scripts, Makefiles, CI files and programs.
 """
 
 from __future__ import annotations

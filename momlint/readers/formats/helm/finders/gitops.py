@@ -1,8 +1,6 @@
-"""Finds the releases that Flux HelmRelease objects declare.
+"""Finds the releases that Flux HelmRelease objects, Argo CD Applications and ApplicationSets declare.
 
-A sync is the object that deploys a folder, such as a Flux Kustomization. It may substitute variables.
-
-Finds the releases that Argo CD Applications and ApplicationSets declare.
+A *sync* is the object that deploys a folder, such as a Flux Kustomization. It may substitute variables.
 """
 
 from __future__ import annotations
@@ -52,6 +50,23 @@ def flux_releases(repository: ManifestRepository) -> Iterator[HelmChartRelease]:
                     yield HelmChartRelease(
                         base.at["kind"].with_value(_chart_of(base)), gaps=[error.problem], is_declared=True
                     )
+
+
+def argo_releases(repository: ManifestRepository) -> Iterator[HelmChartRelease]:
+    """Yield a release for each source. One whose path is no chart matches none."""
+    for application in applications(repository):
+        source = application.source
+        chart = source.get("chart") or source.get("path")
+        if isinstance(chart, Scalar):
+            is_packaged = bool(source.get("chart"))
+            release = HelmChartRelease(
+                chart, gaps=[*application.gaps], words=application.words, is_packaged=is_packaged, is_declared=True
+            )
+            try:
+                _read(release, application, repository)
+            except Invalid as error:
+                release.gaps.append(error.problem)
+            yield release
 
 
 def _chart_of(body: Table) -> str:
@@ -154,23 +169,6 @@ def _namespace(repository: ManifestRepository, file: str) -> str:
     kustomization = f"{folder_of(file)}/kustomization.yaml".removeprefix("./")
     documents = repository.documents(kustomization) if kustomization in repository.files else []
     return text_of(documents[0], "namespace") if documents else ""
-
-
-def argo_releases(repository: ManifestRepository) -> Iterator[HelmChartRelease]:
-    """Yield a release for each source. One whose path is no chart matches none."""
-    for application in applications(repository):
-        source = application.source
-        chart = source.get("chart") or source.get("path")
-        if isinstance(chart, Scalar):
-            is_packaged = bool(source.get("chart"))
-            release = HelmChartRelease(
-                chart, gaps=[*application.gaps], words=application.words, is_packaged=is_packaged, is_declared=True
-            )
-            try:
-                _read(release, application, repository)
-            except Invalid as error:
-                release.gaps.append(error.problem)
-            yield release
 
 
 def _read(release: HelmChartRelease, application: ArgoApplication, repository: ManifestRepository) -> None:

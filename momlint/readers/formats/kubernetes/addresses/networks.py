@@ -1,8 +1,6 @@
-"""Gives pods the host names and ports of the Services, Routes and Ingresses that lead to them.
+"""Gives pods their host names and ports.
 
-Gives pods the ports and names of the nodes that expose them.
-
-Finds the host names under which OpenShift routes and Skupper expose a pod.
+These come from the Services, Routes and Ingresses that lead to a pod, from the nodes that expose it, and from Skupper.
 """
 
 from __future__ import annotations
@@ -53,18 +51,6 @@ class PodSelection:
         return [pod for pod in pods if not (pod.owner.has_namespace and service.has_namespace)]
 
 
-def _group_of(pod: Pod) -> object:
-    """Return a pod's workload. The workloads of one release form one cluster, so they count as one."""
-    whole = [pod.labels.get(f"app.kubernetes.io/{key}") for key in ("instance", "name", "part-of")]
-    if pod.owner.kind == "StatefulSet" and "helm.sh/chart" in pod.labels and all(whole):
-        return pod.owner.namespace, pod.image, *whole  # The pools of a rendered chart.
-    return pod.owner.release or pod.owner
-
-
-def _labels(pod: Pod) -> set[tuple[str, str]]:
-    return {*pod.labels.items(), *((POD_NAME, host.partition(".")[0]) for host in pod.hosts)}
-
-
 def connect(cluster: KubernetesCluster, services: Mapping[Pod, Service], exposures: Iterable[ExposedAddress]) -> None:
     """Set the networks, ports and host aliases of the services."""
     selection = PodSelection(services)
@@ -108,6 +94,18 @@ def connect(cluster: KubernetesCluster, services: Mapping[Pod, Service], exposur
                 _name_pod(pod, service, cluster.project.file, cluster.products)
                 service.shares_network = "host" if uses_host_network(pod) else None
             publish(cluster, pod, services.get(pod.main or pod, service))
+
+
+def _group_of(pod: Pod) -> object:
+    """Return a pod's workload. The workloads of one release form one cluster, so they count as one."""
+    whole = [pod.labels.get(f"app.kubernetes.io/{key}") for key in ("instance", "name", "part-of")]
+    if pod.owner.kind == "StatefulSet" and "helm.sh/chart" in pod.labels and all(whole):
+        return pod.owner.namespace, pod.image, *whole  # The pools of a rendered chart.
+    return pod.owner.release or pod.owner
+
+
+def _labels(pod: Pod) -> set[tuple[str, str]]:
+    return {*pod.labels.items(), *((POD_NAME, host.partition(".")[0]) for host in pod.hosts)}
 
 
 def _share(resource: KubernetesObject, pod: Pod, service: Service, hosts: set[str]) -> None:

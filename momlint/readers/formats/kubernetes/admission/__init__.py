@@ -1,5 +1,5 @@
 """Decides whether the API server accepts the fields on which a proof relies.
 
-Start with `review`. ``fields.toml`` lists those fields, `shapes` checks each on its own, and `relations` compares them.
+Start with `review`, which checks the fields that ``fields.toml`` lists. `brokers` records the result for each broker.
 `refusals` words a refusal, also for custom resources.
 """

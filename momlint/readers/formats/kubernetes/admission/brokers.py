@@ -1,8 +1,7 @@
 """Records for a broker what the API server refuses or drops, and what momlint did not check.
 
-Finds the StatefulSets whose pods call each other by names that no Service provides.
-
-A pod has the name ``POD.SERVICE`` only if its ``serviceName`` is a Service that selects it.
+`add_missing_names` also finds the StatefulSets whose pods call each other by names that no Service provides. A pod has
+the name ``POD.SERVICE`` only if its ``serviceName`` is a Service that selects it.
 """
 
 from __future__ import annotations

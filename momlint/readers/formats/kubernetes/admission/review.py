@@ -1,8 +1,7 @@
 """Reviews a workload, a Service, a budget, or the placement rules that an operator or a chart passes on.
 
-The rules of the API server that compare several fields. Each may raise `Invalid`.
-
-Checks the values of an object against the types in ``fields.toml``.
+`ShapeCheck` checks each value against its type in ``fields.toml``. `workload_refusals` then applies the rules of the
+API server that compare several fields. Each of those rules may raise `Invalid`.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
 """Adds the workloads that neither start nor configure a broker, and KEDA's scalers, to a project.
 
-These *applications* are added after the brokers, so they change neither the names nor the grouping of brokers.
-
-Reads KEDA's scalers, with the values that their triggers take from other objects.
+These *applications* are added after the brokers, so they change neither the names nor the grouping of brokers. A scaler
+is read with the values that its triggers take from other objects.
 """
 
 from __future__ import annotations

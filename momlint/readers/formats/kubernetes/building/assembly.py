@@ -1,16 +1,12 @@
 """Builds the project for a set of objects that are applied together.
 
-Passes the custom resources that have an adapter to it as generic resources.
+Besides the containers of workloads, `assemble` accounts for these:
 
-Creates brokers for the configs in ConfigMaps and Secrets that no known broker mounts.
-
-The workload may be deployed from elsewhere, or have an unknown image. The config is checked as if the product's
-official image loaded it.
-
-Finds the link definitions in a manifest that no broker, script or operator reads.
-
-`ManifestCoverage` records what each container reads. The text that remains is searched for signs of broker links, and
-each match becomes a gap.
+- A custom resource that has an adapter is passed to it as a generic resource.
+- A config in a ConfigMap or Secret that no known broker mounts gets a broker of its own. Its workload may be deployed
+  from elsewhere, or have an unknown image. The config is checked as if the product's official image loaded it.
+- `ManifestCoverage` records the text that each broker, script and operator reads. The text that remains is searched for
+  signs of broker links, and each match becomes a gap.
 """
 
 from __future__ import annotations

@@ -1,6 +1,7 @@
-"""The records that a chart's adapter returns.
+"""Defines what a chart's adapter receives and returns.
 
-Looks up the values of a release by their dotted path, such as ``service.ports.client``.
+`ChartValues` looks up the values of a release by their dotted path, such as ``service.ports.client``. The adapter
+returns a `ChartOutput` with the workloads and Services that the chart creates from them.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Collects the name, namespace and values of a Flux HelmRelease or an Argo CD Application.
-
-Identifies the chart that a Flux HelmRelease or an Argo CD Application installs.
-"""
+"""Reads the chart, name, namespace and values of a Flux HelmRelease or an Argo CD Application."""
 
 from __future__ import annotations
 

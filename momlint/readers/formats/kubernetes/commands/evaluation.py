@@ -1,6 +1,6 @@
 """Finds the scripts and Makefiles near a manifest, and evaluates them without running anything.
 
-Extracts the shell code of Makefiles. Each character keeps its location.
+`recipes` extracts the shell code of a Makefile. Each character keeps its location.
 """
 
 from __future__ import annotations

@@ -1,14 +1,11 @@
 """Interprets the evaluated ``kubectl``, ``oc`` and ``skupper`` calls of one script.
 
-Finds the manifests that a script may deploy with other values than the evaluated ones.
+A script may fill in a manifest with ``envsubst`` or ``sed``. The shell evaluator's output remembers which pieces are
+copied from the manifest. `replacements` recovers the text between those pieces, for example ``{"${SITE}": "east"}``.
 
-For example, ``envsubst < broker.yaml | kubectl apply -f -`` may run in a loop over an unknown list. momlint has then
-missed some instances of ``broker.yaml``.
-
-Recovers the placeholders that ``envsubst`` or ``sed`` has replaced in a manifest.
-
-The shell evaluator's output remembers which pieces are copied from the manifest. The text between those pieces is the
-replacement, for example ``{"${SITE}": "east"}``.
+A script may also deploy a manifest with other values than the evaluated ones. For example, ``envsubst < broker.yaml |
+kubectl apply -f -`` may run in a loop over an unknown list. momlint has then missed some instances of ``broker.yaml``,
+and `missed_manifests` lists that file.
 """
 
 from __future__ import annotations

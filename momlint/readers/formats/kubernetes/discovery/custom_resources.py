@@ -1,6 +1,6 @@
-"""Finds the broker cluster that a custom resource probably means, if its reference names none.
+"""Lists the custom resources of a whole repository, including those in templates and in other projects.
 
-Lists the custom resources of a whole repository, including those in templates and in other projects.
+If a resource's reference names no broker cluster, `meant_cluster` finds the one that it probably means.
 """
 
 from __future__ import annotations

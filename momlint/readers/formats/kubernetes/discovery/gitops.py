@@ -1,8 +1,7 @@
 """Finds the objects of Flux and Argo CD, and the keys in them that momlint does not apply.
 
-Evaluates the generators of an Argo CD ApplicationSet, as far as the repository decides them.
-
-A parameter has the name that `go_templates` gives its action: ``{{ .path.basename }}`` is ``path_basename``.
+`parameters_of` evaluates the generators of an Argo CD ApplicationSet, as far as the repository decides them. A
+parameter has the name that `go_templates` gives its action: ``{{ .path.basename }}`` is ``path_basename``.
 """
 
 from __future__ import annotations

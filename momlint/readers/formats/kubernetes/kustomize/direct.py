@@ -1,6 +1,6 @@
 """Evaluates a kustomization without running ``kustomize``.
 
-Reads the entries of ``helmCharts`` whose workloads are derived from their values.
+This includes the entries of ``helmCharts`` whose workloads are derived from their values.
 """
 
 from __future__ import annotations
@@ -47,40 +47,6 @@ _SCALED = ("Deployment", "ReplicaSet", "ReplicationController", "StatefulSet")
 
 _UNREAD_KEYS: Final = ("nameTemplate", "valuesMerge")
 _GENERATED_KINDS: Final = ("", "StatefulSet", "Service", "ConfigMap", "Secret")
-
-
-def first_unsupported(tree: KustomizationTree) -> Scalar | None:
-    """Return the first field that only ``kustomize`` can apply, apart from patches."""
-    bodies = (body for documents in tree.documents.values() for body in documents)
-    is_renaming = first_affix(tree) is not None
-    for body in bodies:
-        ignored = ("configurations",) if _only_names(tree, body) and not is_renaming else AFFIXES
-        if field := unsupported_in(body, ignored):
-            return field
-    return None
-
-
-def first_affix(tree: KustomizationTree) -> Scalar | None:
-    """Return the first field that renames objects."""
-    bodies = (body for documents in tree.documents.values() for body in documents)
-    return next((body.at[key] for body in bodies for key in AFFIXES if body.get(key)), None)
-
-
-def unsupported_in(body: Table, ignored: Sequence[str] = ()) -> Scalar | None:
-    """Return the first field of one kustomization that is not on the allow-list, or has such an entry."""
-    lists = allow_lists("kustomize")
-    for key in lists["direct"].gaps(key for key in body if body[key] and key not in (*ignored, *ADDING)):
-        return body.at[key]
-    for path, value in walk(body):
-        if path[0] in _ENTRIES and value.value != "false" and lists[_ENTRIES[path[0]]].gaps(path[1:2]):
-            return body.at[path[0]]
-    return None
-
-
-def _only_names(tree: KustomizationTree, body: Table) -> bool:
-    """Return whether `configurations` only lists references to generated names, which keep their names here."""
-    files = [tree.files.get(tree.targets.get(path, ""), b"") for _, path in walk(body.get("configurations"))]
-    return all(re.findall(rb"(?m)^[^\s#-][^:\n]*", data) == [b"nameReference"] for data in files)
 
 
 class KustomizeBuild:
@@ -142,6 +108,40 @@ class KustomizeBuild:
             else:
                 raise Invalid(path, phrase("component-not-folder"))
         return with_affixes(_customised(resources, body, self._patcher), body)
+
+
+def first_unsupported(tree: KustomizationTree) -> Scalar | None:
+    """Return the first field that only ``kustomize`` can apply, apart from patches."""
+    bodies = (body for documents in tree.documents.values() for body in documents)
+    is_renaming = first_affix(tree) is not None
+    for body in bodies:
+        ignored = ("configurations",) if _only_names(tree, body) and not is_renaming else AFFIXES
+        if field := unsupported_in(body, ignored):
+            return field
+    return None
+
+
+def first_affix(tree: KustomizationTree) -> Scalar | None:
+    """Return the first field that renames objects."""
+    bodies = (body for documents in tree.documents.values() for body in documents)
+    return next((body.at[key] for body in bodies for key in AFFIXES if body.get(key)), None)
+
+
+def unsupported_in(body: Table, ignored: Sequence[str] = ()) -> Scalar | None:
+    """Return the first field of one kustomization that is not on the allow-list, or has such an entry."""
+    lists = allow_lists("kustomize")
+    for key in lists["direct"].gaps(key for key in body if body[key] and key not in (*ignored, *ADDING)):
+        return body.at[key]
+    for path, value in walk(body):
+        if path[0] in _ENTRIES and value.value != "false" and lists[_ENTRIES[path[0]]].gaps(path[1:2]):
+            return body.at[path[0]]
+    return None
+
+
+def _only_names(tree: KustomizationTree, body: Table) -> bool:
+    """Return whether `configurations` only lists references to generated names, which keep their names here."""
+    files = [tree.files.get(tree.targets.get(path, ""), b"") for _, path in walk(body.get("configurations"))]
+    return all(re.findall(rb"(?m)^[^\s#-][^:\n]*", data) == [b"nameReference"] for data in files)
 
 
 def after_sync(resources: Sequence[KubernetesObject], top: Table, patcher: Patcher) -> list[KubernetesObject]:

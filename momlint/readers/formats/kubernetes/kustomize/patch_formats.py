@@ -1,7 +1,4 @@
-"""Applies the operations of a JSON patch (RFC 6902) as Kustomize does. Every value keeps its location.
-
-Applies a strategic merge patch as Kustomize does. Every value keeps its location.
-"""
+"""Applies a strategic merge patch or a JSON patch (RFC 6902) as Kustomize does. Every value keeps its location."""
 
 from __future__ import annotations
 
@@ -16,6 +13,18 @@ from momlint.source.yaml_values import MAX_DEPTH, MAX_VALUES
 _MAX_COPIED = 10_000
 
 _DIRECTIVE: Final = "$patch"
+
+
+class Inexact(Exception):
+    """Kustomize may reject the patch, or give a result that momlint does not reproduce."""
+
+
+def merged_object(body: Table, patch: Table, api_version: str) -> Table | None:
+    """Return an object after a patch, or None if the patch deletes it. May raise `Inexact`."""
+    if text_at(patch, _DIRECTIVE) == "replace":
+        raise Inexact
+    schema = _SCHEMAS.get(f"{api_version}/{text_at(body, 'kind')}")
+    return _merged_table(body, patch, schema)
 
 
 def with_json_patch(body: Table, operations: Sequence[Value]) -> Table:
@@ -124,10 +133,6 @@ def _size(value: Value, depth: int) -> int:
     return size
 
 
-class Inexact(Exception):
-    """Kustomize may reject the patch, or give a result that momlint does not reproduce."""
-
-
 class _Schema(NamedTuple):
     """The `fields` that lead to merged lists. Such a list matches its items by `key`, and by `second_key` if set."""
 
@@ -172,14 +177,6 @@ _SCHEMAS: Final = {
     "v1/ReplicationController": _WORKLOAD,
     "v1/Service": _Schema({"spec": _Schema({"ports": _Schema(key="port", second_key="protocol")})}),
 }
-
-
-def merged_object(body: Table, patch: Table, api_version: str) -> Table | None:
-    """Return an object after a patch, or None if the patch deletes it. May raise `Inexact`."""
-    if text_at(patch, _DIRECTIVE) == "replace":
-        raise Inexact
-    schema = _SCHEMAS.get(f"{api_version}/{text_at(body, 'kind')}")
-    return _merged_table(body, patch, schema)
 
 
 def _merged(before: Value, patch: Value, schema: _Schema | None) -> Value:

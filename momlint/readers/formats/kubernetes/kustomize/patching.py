@@ -1,11 +1,10 @@
-"""Applies the patches of kustomizations to objects, and records the patches that it cannot apply exactly.
+"""Applies the patches and the name affixes of kustomizations to the objects that they select.
 
-Selects the objects that a Kustomize patch applies to.
+`Patcher` records the patches that it cannot apply exactly.
 
-Applies ``namePrefix`` and ``nameSuffix``.
-
-Kustomize updates references after it has built all overlays. An object therefore keeps its name while momlint builds
-them, and only records its `final_name`. Each function raises `Inexact` if the result could differ from Kustomize's.
+Kustomize updates references after it has built all overlays. Under ``namePrefix`` and ``nameSuffix``, an object
+therefore keeps its name while momlint builds them, and only records its `final_name`. The functions that rename raise
+`Inexact` if the result could differ from Kustomize's.
 """
 
 from __future__ import annotations

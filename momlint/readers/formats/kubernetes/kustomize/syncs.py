@@ -1,8 +1,7 @@
 """Reads the settings with which a Flux Kustomization or an Argo CD Application changes a folder of manifests.
 
-A *sync* is one such object together with the folder that it deploys.
-
-Finds the ConfigMaps and Secrets from which Flux takes values and variables.
+A *sync* is one such object together with the folder that it deploys. `stores` finds the ConfigMaps and Secrets from
+which Flux takes values and variables.
 """
 
 from __future__ import annotations

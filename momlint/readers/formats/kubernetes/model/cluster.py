@@ -1,6 +1,6 @@
 """A set of Kubernetes objects that are applied together, and the pods that they start.
 
-Describes pods that have one template, and the disruption budgets that may select them.
+A `PodSet` describes the pods that have one template. A `Budget` is a disruption budget that may select them.
 """
 
 from __future__ import annotations

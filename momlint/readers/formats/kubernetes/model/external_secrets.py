@@ -3,7 +3,7 @@
 The operator writes the provider's keys first, if `mergePolicy` is `Merge`. It then applies each entry of
 `templateFrom`, and `template.data` last.
 
-Evaluates the Go templates of the External Secrets Operator, whose input is unknown.
+The templates are Go templates, and the provider's values that they receive are unknown.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Kubernetes objects, and the values of ConfigMaps and Secrets.
 
-Marks the values of a Kubernetes Secret as credentials, whatever their keys.
+Every value of a Secret is marked as a credential, whatever its key.
 """
 
 from __future__ import annotations

@@ -1,6 +1,7 @@
-"""Applies a chart's patches and Helm's ``--set`` to located values. No function changes its arguments.
+"""Applies a chart's patches and Helm's ``--set`` to located values, and lists the fields that a patch changes.
 
-Lists the fields that a merge patch or JSON patch changes, for Kustomize and ``kubectl patch``.
+`fields_of` reads the merge patches and JSON patches of Kustomize and ``kubectl patch``. No function changes its
+arguments.
 """
 
 from __future__ import annotations

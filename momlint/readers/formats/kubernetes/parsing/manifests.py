@@ -1,6 +1,7 @@
-"""Parses only the manifests that may concern brokers or their clients. A repository can hold thousands of others.
+"""Parses the manifests that may concern brokers or their clients into objects.
 
-Parses a manifest into objects. Each document is parsed on its own, so a malformed one does not hide the others.
+A repository can hold thousands of other manifests, so `read_candidates` screens the text first. Each document is parsed
+on its own, so a malformed one does not hide the others.
 """
 
 from __future__ import annotations
@@ -90,6 +91,123 @@ _FILLED = (
 )
 
 
+class SuppliedValues(NamedTuple):
+    """The values of a deployment command."""
+
+    replaced: Mapping[str, str] = {}
+    parameters: Mapping[str, str] = {}
+
+
+@dataclass(eq=False)
+class Manifest:
+    """The objects of one file. `relevant` are those that concern brokers, and `problems` are malformed ones."""
+
+    source: PackagingFile
+    resources: list[KubernetesObject] = field(default_factory=list)
+    relevant: set[KubernetesObject] = field(default_factory=set)
+    problems: list[Problem] = field(default_factory=list)
+    #: Whether a malformed document concerns a broker.
+    is_broken: bool = False
+    #: The brokers and clients in its malformed documents.
+    unread: list[UnreadWorkload] = field(default_factory=list)
+    #: The files whose commands deploy the manifest, and what they expose.
+    suppliers: list[PackagingFile] = field(default_factory=list)
+    exposures: list[ExposedAddress] = field(default_factory=list)
+    #: Whether one of the relevant objects can define links. Otherwise they only describe stores.
+    has_links: bool = False
+
+    @property
+    def file(self) -> str:
+        """Return the file's name."""
+        return self.source.file
+
+    def without_stores(self, products: Products) -> Manifest:
+        """Return a copy of a manifest without links. Its objects start nothing, but others may still refer to them."""
+        resources = [
+            replace(resource, operator=None, is_exact=False) if resource in self.relevant else resource
+            for resource in self.resources
+            if resource not in self.relevant or resource.kind in passive_kinds(products)
+        ]
+        return replace(self, resources=resources, relevant=set())
+
+    def with_unknown_stores(self, products: Products) -> Manifest:
+        """Return a copy in which the objects that only describe stores have unknown values."""
+        changed = {resource: with_unknown_stores(resource, products) for resource in self.relevant}
+        resources = [changed.get(resource, resource) for resource in self.resources]
+        return replace(self, resources=resources, relevant={*changed.values()})
+
+
+_NOTHING = SuppliedValues()
+
+
+def read_manifest(
+    source: PackagingFile, variables: Mapping[str, str], products: Products, supplied: SuppliedValues = _NOTHING
+) -> Manifest:
+    """Return the objects that have a reader. `variables` override the parameters of OpenShift templates."""
+    manifest = Manifest(source)
+    text = source.text.text
+    ranges = document_ranges(text)
+    for start, end in ranges:
+        document = text[start:end]
+        kind = re.search(known_kind(products), document)
+        if kind is None or re.search(r"(?m)^kind: CustomResourceDefinition", document):
+            continue
+        # Each document gets its share of the file's limit on alias expansion.
+        limit = min(MAX_VALUES, len(document) + MAX_VALUES // len(ranges))
+        try:
+            for body in _parse(source, start, end, limit):
+                for resource in _resources(
+                    _replaced(body, supplied.replaced), variables, supplied, ExpansionBudget(), products
+                ):
+                    _add(manifest, resource, products)
+        except Invalid as error:
+            is_broker = kind[1] in (*BUILT_IN, *RELEASES) and mentions_broker(document, products)
+            is_broker = is_broker or has_broker_resource(document, products)
+            # A template may be valid once it is rendered, so it is reported only if it can hide a link.
+            is_templated = unknown_names(document) or "{%" in document
+            if not is_templated:
+                is_broker = is_broker or has_broker_resource(document, products, has_links=False)
+            manifest.is_broken |= is_broker
+            cause = invalid(error, has_gap=is_broker)
+            manifest.unread += in_malformed(document_at(source, start, document), cause, products)
+            problem = replace(error.problem, message=phrase("resource-not-read", kind=kind[1], why=error))
+            if is_broker:
+                manifest.problems.append(with_effect(problem, Effect.ROUTE | Effect.BROKER))
+            elif kind[1] == "Service":
+                manifest.problems.append(problem)
+    return manifest
+
+
+def read_candidates(
+    contents: Mapping[str, bytes], access: Access, variables: Mapping[str, str], products: Products
+) -> list[Manifest]:
+    """Parse the files that mention a broker, the Services and policies beside them, and files with shared names."""
+    waiting = dict(contents)
+    selected = [file for file, data in waiting.items() if may_concern_broker(data, products)]
+    manifests: list[Manifest] = []
+    names: set[str] = set()
+    for step in range(_STEPS + 1):
+        manifests += [read_manifest(open_source(file, access), variables, products) for file in selected]
+        for file in selected:
+            del waiting[file]
+        if step == _STEPS or not waiting:
+            break
+        new = {name for manifest in manifests for name in _shared_names(manifest, names)} - names
+        names |= new
+        words = [name.encode("utf-8", "replace") for name in new]
+        if new:
+            words.append(b"externalName")
+        folders = {os.path.dirname(manifest.file) for manifest in manifests if manifest.relevant}
+        selected = [
+            file
+            for file, data in waiting.items()
+            if len(words) > _MAX_NAMES
+            or any(map(data.__contains__, words))
+            or (not step and (b"Service" in data or b"NetworkPolicy" in data) and os.path.dirname(file) in folders)
+        ]
+    return manifests
+
+
 def may_concern_broker(data: bytes, products: Products) -> bool:
     """Return whether a file is worth parsing for its own sake."""
     data = with_decoded_secrets(data)
@@ -166,36 +284,6 @@ def _keywords(products: Products) -> tuple[bytes, ...]:
     return tuple(map(str.encode, fewest_keywords((*named, *others))))
 
 
-def read_candidates(
-    contents: Mapping[str, bytes], access: Access, variables: Mapping[str, str], products: Products
-) -> list[Manifest]:
-    """Parse the files that mention a broker, the Services and policies beside them, and files with shared names."""
-    waiting = dict(contents)
-    selected = [file for file, data in waiting.items() if may_concern_broker(data, products)]
-    manifests: list[Manifest] = []
-    names: set[str] = set()
-    for step in range(_STEPS + 1):
-        manifests += [read_manifest(open_source(file, access), variables, products) for file in selected]
-        for file in selected:
-            del waiting[file]
-        if step == _STEPS or not waiting:
-            break
-        new = {name for manifest in manifests for name in _shared_names(manifest, names)} - names
-        names |= new
-        words = [name.encode("utf-8", "replace") for name in new]
-        if new:
-            words.append(b"externalName")
-        folders = {os.path.dirname(manifest.file) for manifest in manifests if manifest.relevant}
-        selected = [
-            file
-            for file, data in waiting.items()
-            if len(words) > _MAX_NAMES
-            or any(map(data.__contains__, words))
-            or (not step and (b"Service" in data or b"NetworkPolicy" in data) and os.path.dirname(file) in folders)
-        ]
-    return manifests
-
-
 def _shared_names(manifest: Manifest, known: set[str]) -> Iterator[str]:
     """Yield the names through which other files may be connected to the objects of a manifest.
 
@@ -214,93 +302,6 @@ def _shared_names(manifest: Manifest, known: set[str]) -> Iterator[str]:
             names.update(pod_labels(resource).values())
         if resource in manifest.relevant or not known.isdisjoint(names):
             yield from filter(None, names)
-
-
-class SuppliedValues(NamedTuple):
-    """The values of a deployment command."""
-
-    replaced: Mapping[str, str] = {}
-    parameters: Mapping[str, str] = {}
-
-
-_NOTHING = SuppliedValues()
-
-
-@dataclass(eq=False)
-class Manifest:
-    """The objects of one file. `relevant` are those that concern brokers, and `problems` are malformed ones."""
-
-    source: PackagingFile
-    resources: list[KubernetesObject] = field(default_factory=list)
-    relevant: set[KubernetesObject] = field(default_factory=set)
-    problems: list[Problem] = field(default_factory=list)
-    #: Whether a malformed document concerns a broker.
-    is_broken: bool = False
-    #: The brokers and clients in its malformed documents.
-    unread: list[UnreadWorkload] = field(default_factory=list)
-    #: The files whose commands deploy the manifest, and what they expose.
-    suppliers: list[PackagingFile] = field(default_factory=list)
-    exposures: list[ExposedAddress] = field(default_factory=list)
-    #: Whether one of the relevant objects can define links. Otherwise they only describe stores.
-    has_links: bool = False
-
-    @property
-    def file(self) -> str:
-        """Return the file's name."""
-        return self.source.file
-
-    def without_stores(self, products: Products) -> Manifest:
-        """Return a copy of a manifest without links. Its objects start nothing, but others may still refer to them."""
-        resources = [
-            replace(resource, operator=None, is_exact=False) if resource in self.relevant else resource
-            for resource in self.resources
-            if resource not in self.relevant or resource.kind in passive_kinds(products)
-        ]
-        return replace(self, resources=resources, relevant=set())
-
-    def with_unknown_stores(self, products: Products) -> Manifest:
-        """Return a copy in which the objects that only describe stores have unknown values."""
-        changed = {resource: with_unknown_stores(resource, products) for resource in self.relevant}
-        resources = [changed.get(resource, resource) for resource in self.resources]
-        return replace(self, resources=resources, relevant={*changed.values()})
-
-
-def read_manifest(
-    source: PackagingFile, variables: Mapping[str, str], products: Products, supplied: SuppliedValues = _NOTHING
-) -> Manifest:
-    """Return the objects that have a reader. `variables` override the parameters of OpenShift templates."""
-    manifest = Manifest(source)
-    text = source.text.text
-    ranges = document_ranges(text)
-    for start, end in ranges:
-        document = text[start:end]
-        kind = re.search(known_kind(products), document)
-        if kind is None or re.search(r"(?m)^kind: CustomResourceDefinition", document):
-            continue
-        # Each document gets its share of the file's limit on alias expansion.
-        limit = min(MAX_VALUES, len(document) + MAX_VALUES // len(ranges))
-        try:
-            for body in _parse(source, start, end, limit):
-                for resource in _resources(
-                    _replaced(body, supplied.replaced), variables, supplied, ExpansionBudget(), products
-                ):
-                    _add(manifest, resource, products)
-        except Invalid as error:
-            is_broker = kind[1] in (*BUILT_IN, *RELEASES) and mentions_broker(document, products)
-            is_broker = is_broker or has_broker_resource(document, products)
-            # A template may be valid once it is rendered, so it is reported only if it can hide a link.
-            is_templated = unknown_names(document) or "{%" in document
-            if not is_templated:
-                is_broker = is_broker or has_broker_resource(document, products, has_links=False)
-            manifest.is_broken |= is_broker
-            cause = invalid(error, has_gap=is_broker)
-            manifest.unread += in_malformed(document_at(source, start, document), cause, products)
-            problem = replace(error.problem, message=phrase("resource-not-read", kind=kind[1], why=error))
-            if is_broker:
-                manifest.problems.append(with_effect(problem, Effect.ROUTE | Effect.BROKER))
-            elif kind[1] == "Service":
-                manifest.problems.append(problem)
-    return manifest
 
 
 def _parse(source: PackagingFile, start: int, end: int, limit: int) -> list[Table]:

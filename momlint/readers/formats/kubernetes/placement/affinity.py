@@ -1,6 +1,7 @@
-"""Reads what ties pods to nodes: node selectors, node affinity and host ports.
+"""Reads the rules of a pod template that decide on which nodes its pods may run.
 
-Reads the pod affinity terms and the spread constraints of a pod template.
+`TermReader` reads the pod affinity terms and the spread constraints. `add_pins` reads node selectors and node affinity,
+and `add_host_ports` reads host ports.
 """
 
 from __future__ import annotations
@@ -44,90 +45,6 @@ _TERM_FIELDS: Final = (*_SHARED_FIELDS, "mismatchLabelKeys", "namespaces", "name
 _SPREAD_FIELDS: Final = (
     *_SHARED_FIELDS, "maxSkew", "minDomains", "whenUnsatisfiable", "nodeAffinityPolicy", "nodeTaintsPolicy",
 )  # fmt: skip
-
-
-class _NodeChoice(NamedTuple):
-    """A node must have one of `values` for the label `key`."""
-
-    key: str
-    values: frozenset[str]
-    at: Scalar
-
-
-def add_pins(all_rules: Sequence[PodRules]) -> None:
-    """Add the pins of each set of pods. Other node labels matter only if the sets differ in them."""
-    by_label: dict[str, list[tuple[PodRules, _NodeChoice]]] = defaultdict(list)
-    for rules in all_rules:
-        with reading_field(rules, "the choice of nodes"):
-            for choice in _choices(rules.pod_set.spec):
-                by_label[choice.key].append((rules, choice))
-    for key, uses in by_label.items():
-        do_sets_differ = len({choice.values for _, choice in uses}) > 1
-        for rules, choice in uses:
-            pods = rules.pod_set
-            may_separate = do_sets_differ and (len(pods.ids) == 1 or _DOMAIN_LABEL.search(key))
-            if key in DOMAINS and all(map(is_label_value, choice.values)):
-                rules.pins.append(Pin(DOMAINS[key], pods.ids, tuple(sorted(choice.values)), choice.at.location))
-            elif key in DOMAINS or may_separate:
-                reason = f"the files do not show which machines have this value of `{key}`"
-                rules.unknowns.append(pods.note(SCHEDULING, choice.at, reason))
-
-
-def add_host_ports(all_rules: Sequence[PodRules]) -> None:
-    """Separate the pods that need the same port of their machine."""
-    users: dict[tuple[str, ...], list[tuple[PodRules, Scalar]]] = defaultdict(list)
-    for rules in all_rules:
-        with reading_field(rules, "`ports`"):
-            for socket, at in _host_ports(rules.pod_set.spec):
-                users[socket].append((rules, at))
-    for rivals in users.values():
-        matched = tuple(id_ for rules, _ in rivals for id_ in rules.pod_set.ids)
-        for rules, at in rivals:
-            rules.anti_affinities.append(AffinityRule("machine", rules.pod_set.ids, matched, at.location))
-
-
-def _host_ports(spec: Table) -> Iterator[tuple[tuple[str, ...], Scalar]]:
-    field = "containerPort" if spec.string("hostNetwork").lower() == "true" else "hostPort"
-    for container in tables(spec, "containers"):
-        for entry in tables(container, "ports"):
-            if (port := entry.scalar(field)) and number(port.value):
-                yield (entry.string("hostIP"), entry.string("protocol") or "TCP", port.value), port
-
-
-def _choices(spec: Table) -> Iterator[_NodeChoice]:
-    if (node := spec.scalar("nodeName")) and node.value:
-        yield _NodeChoice(HOSTNAME, frozenset([node.value]), node)
-    for key, value in strings(spec.table("nodeSelector")).items():
-        yield _NodeChoice(key, frozenset([value.value]), value)
-    # A node must meet one of the terms, so a label is restricted only if every term restricts it.
-    required = section(spec, f"affinity.nodeAffinity.{REQUIRED}")
-    terms = [_term_choices(term) for term in tables(required, "nodeSelectorTerms")]
-    if terms:
-        for key, first in terms[0].items():
-            if all(key in term for term in terms):
-                yield first._replace(values=first.values.union(*(term[key].values for term in terms)))
-
-
-def _term_choices(term: Table) -> dict[str, _NodeChoice]:
-    choices: dict[str, _NodeChoice] = {}
-    for expression in (*tables(term, "matchExpressions"), *tables(term, "matchFields")):
-        key, written = expression.string("key"), expression.scalars("values")
-        if key == "metadata.name":
-            key = HOSTNAME
-        if expression.string("operator") == "In" and written:
-            values = frozenset(value.value for value in written)
-            choices[key] = _NodeChoice(key, values & choices[key].values if key in choices else values, written[0])
-    return choices
-
-
-@contextmanager
-def reading_field(rules: PodRules, what: str) -> Iterator[None]:
-    """Record `Invalid` in a field of the pod spec as an unknown. A tool may complete the field before it is applied."""
-    try:
-        yield
-    except Invalid as error:
-        location = error.problem.file or rules.pod_set.at.source.file, error.problem.span
-        rules.unknowns.append(PlacementNote(SCHEDULING, rules.pod_set.ids, location, f"{what} was not read: {error}"))
 
 
 class TermReader:
@@ -274,6 +191,90 @@ class TermReader:
         # A rule for zones also separates machines, but a rule for machines separates no zones.
         aspects: tuple[PlacementAspect, ...] = ("machine",) if DOMAINS.get(key.value) == "machine" else SCHEDULING
         self._rules.unknowns.append(self._pods.note(aspects, at, reason))
+
+
+class _NodeChoice(NamedTuple):
+    """A node must have one of `values` for the label `key`."""
+
+    key: str
+    values: frozenset[str]
+    at: Scalar
+
+
+def add_pins(all_rules: Sequence[PodRules]) -> None:
+    """Add the pins of each set of pods. Other node labels matter only if the sets differ in them."""
+    by_label: dict[str, list[tuple[PodRules, _NodeChoice]]] = defaultdict(list)
+    for rules in all_rules:
+        with reading_field(rules, "the choice of nodes"):
+            for choice in _choices(rules.pod_set.spec):
+                by_label[choice.key].append((rules, choice))
+    for key, uses in by_label.items():
+        do_sets_differ = len({choice.values for _, choice in uses}) > 1
+        for rules, choice in uses:
+            pods = rules.pod_set
+            may_separate = do_sets_differ and (len(pods.ids) == 1 or _DOMAIN_LABEL.search(key))
+            if key in DOMAINS and all(map(is_label_value, choice.values)):
+                rules.pins.append(Pin(DOMAINS[key], pods.ids, tuple(sorted(choice.values)), choice.at.location))
+            elif key in DOMAINS or may_separate:
+                reason = f"the files do not show which machines have this value of `{key}`"
+                rules.unknowns.append(pods.note(SCHEDULING, choice.at, reason))
+
+
+def add_host_ports(all_rules: Sequence[PodRules]) -> None:
+    """Separate the pods that need the same port of their machine."""
+    users: dict[tuple[str, ...], list[tuple[PodRules, Scalar]]] = defaultdict(list)
+    for rules in all_rules:
+        with reading_field(rules, "`ports`"):
+            for socket, at in _host_ports(rules.pod_set.spec):
+                users[socket].append((rules, at))
+    for rivals in users.values():
+        matched = tuple(id_ for rules, _ in rivals for id_ in rules.pod_set.ids)
+        for rules, at in rivals:
+            rules.anti_affinities.append(AffinityRule("machine", rules.pod_set.ids, matched, at.location))
+
+
+def _host_ports(spec: Table) -> Iterator[tuple[tuple[str, ...], Scalar]]:
+    field = "containerPort" if spec.string("hostNetwork").lower() == "true" else "hostPort"
+    for container in tables(spec, "containers"):
+        for entry in tables(container, "ports"):
+            if (port := entry.scalar(field)) and number(port.value):
+                yield (entry.string("hostIP"), entry.string("protocol") or "TCP", port.value), port
+
+
+def _choices(spec: Table) -> Iterator[_NodeChoice]:
+    if (node := spec.scalar("nodeName")) and node.value:
+        yield _NodeChoice(HOSTNAME, frozenset([node.value]), node)
+    for key, value in strings(spec.table("nodeSelector")).items():
+        yield _NodeChoice(key, frozenset([value.value]), value)
+    # A node must meet one of the terms, so a label is restricted only if every term restricts it.
+    required = section(spec, f"affinity.nodeAffinity.{REQUIRED}")
+    terms = [_term_choices(term) for term in tables(required, "nodeSelectorTerms")]
+    if terms:
+        for key, first in terms[0].items():
+            if all(key in term for term in terms):
+                yield first._replace(values=first.values.union(*(term[key].values for term in terms)))
+
+
+def _term_choices(term: Table) -> dict[str, _NodeChoice]:
+    choices: dict[str, _NodeChoice] = {}
+    for expression in (*tables(term, "matchExpressions"), *tables(term, "matchFields")):
+        key, written = expression.string("key"), expression.scalars("values")
+        if key == "metadata.name":
+            key = HOSTNAME
+        if expression.string("operator") == "In" and written:
+            values = frozenset(value.value for value in written)
+            choices[key] = _NodeChoice(key, values & choices[key].values if key in choices else values, written[0])
+    return choices
+
+
+@contextmanager
+def reading_field(rules: PodRules, what: str) -> Iterator[None]:
+    """Record `Invalid` in a field of the pod spec as an unknown. A tool may complete the field before it is applied."""
+    try:
+        yield
+    except Invalid as error:
+        location = error.problem.file or rules.pod_set.at.source.file, error.problem.span
+        rules.unknowns.append(PlacementNote(SCHEDULING, rules.pod_set.ids, location, f"{what} was not read: {error}"))
 
 
 def _entries(table: Table, key: str) -> list[Table]:

@@ -1,13 +1,11 @@
-"""Reports a selector that is meant for the members of a cluster, but that matches no pod (MOM509).
+"""Resolves a label selector to the pods of a project and of its neighbours.
 
-Resolves a label selector to the pods of a project and of its neighbours.
+The *neighbours* are the budgets and workloads of a repository that the project does not list, but that may run beside
+its brokers. Plain manifests are grouped by their references, and nothing refers to a budget. `Neighbours` therefore
+finds a ``pdb.yaml`` beside ``cluster.yaml``.
 
-Finds the budgets and workloads of a repository that a project does not list, but that may run beside its brokers.
-
-Plain manifests are grouped by their references, and nothing refers to a budget. ``pdb.yaml`` beside ``cluster.yaml`` is
-therefore found here.
-
-Describes the pods of a plain workload, such as a StatefulSet.
+`workload_set` describes the pods of a plain workload, such as a StatefulSet. `missed_members` reports a selector that
+is meant for the members of a cluster, but that matches no pod (MOM509).
 """
 
 from __future__ import annotations
@@ -55,55 +53,6 @@ _NAMING_LABELS = ("app.kubernetes.io/name", "app")
 _UNCOUNTED = ("DaemonSet", "Job", "CronJob")
 
 
-def names_cluster(texts: Sequence[str], pod_set: PodSet) -> bool:
-    """Return whether one of the texts contains the cluster's name as whole words, or misspells it."""
-    return any(
-        re.search(rf"(?i)(?<![a-z0-9]){re.escape(name)}(?![a-z0-9])", text) or _misspells(text, name)
-        for name in pod_set.cluster_names
-        for text in texts
-    )
-
-
-def _misspells(text: str, name: str) -> bool:
-    """Return true for ``potery`` and ``pottery``, but false for siblings such as ``bus-a`` and ``bus-b``."""
-    return text[-1:] == name[-1:] and is_slip(text, name)
-
-
-def names_other_workload(selector: Selector, pod_set: PodSet, index: PodIndex) -> bool:
-    """Return whether a selector names a program whose pods momlint does not know."""
-    own = {*pod_set.cluster_names, *pod_set.labels.values()}
-    values = [value for value in wanted_values(selector) if value not in own]
-    if (words_of(" ".join(values)) - words_of(" ".join(own))) & _OTHER_ROLES:
-        return True
-    return any(
-        resource.kind in (pod_set.owner.kind, *RELEASES) or text_at(resource.body, "spec", "replicas")
-        for resource in index.neighbours.objects(values)
-        if resource.name.value in values
-    )
-
-
-def missed_members(rule: str, at: Scalar, selector: Selector, pod_set: PodSet, advice: str) -> Problem:
-    """Return the warning for the selector at `at`. `rule` is the phrase for what it belongs to."""
-    name = pod_set.cluster_names[0]
-    known = {key: value for key, value in pod_set.labels.items() if is_label_value(value)}
-    labels = {key: value for key, value in known.items() if key not in pod_set.guessed_labels}
-    label = ""
-    for term in selector:
-        if term.operator == "In" and term.key not in pod_set.labels:
-            label = f"the pods have no label `{term.key}`"
-        elif term.operator == "In" and term.key in labels and labels[term.key] not in term.values:
-            label = f"the pods have `{term.key}: {labels[term.key]}`"
-    return Problem(
-        "MOM509",
-        at.span,
-        phrase("selector-misses-members", rule=rule, cluster=name),
-        f"{advice}; the pods have the labels `{flow(labels)}`",
-        file=at.source.file,
-        label=label,
-        data={"broker": name},
-    )
-
-
 @dataclass
 class Matches:
     """The ids of the pods that a selector matches, by their set. It may also match pods of the sets in `possible`."""
@@ -128,23 +77,6 @@ class Matches:
         if not unclear:
             return ""
         return f"the files do not show which pods of `{unclear[0].cluster_names[0]}` the selector matches"
-
-
-class _Candidate(NamedTuple):
-    pod_set: PodSet
-    endpoint: PodEndpoint
-
-    def matches(self, selector: Selector) -> bool | None:
-        result = self.endpoint.matches(selector)
-        if result is False and self.pod_set.guessed_labels:
-            stated = tuple(term for term in selector if term.key not in self.pod_set.guessed_labels)
-            return all_of([self.endpoint.matches(stated), None])
-        return result
-
-    def resembles(self, selector: Selector) -> bool:
-        """Return whether a selector has a sign of this pod. Any selector may match a pod with unknown labels."""
-        name = self.pod_set.cluster_names[0]
-        return any(name in value or value in self.pod_set.labels.values() for value in wanted_values(selector))
 
 
 class PodIndex:
@@ -201,6 +133,72 @@ class PodIndex:
                 value = UNKNOWN if key in candidate.pod_set.guessed_labels else candidate.endpoint.label(key)
                 self._by_label[key][value].append(candidate)
         return self._by_label[key]
+
+
+def names_cluster(texts: Sequence[str], pod_set: PodSet) -> bool:
+    """Return whether one of the texts contains the cluster's name as whole words, or misspells it."""
+    return any(
+        re.search(rf"(?i)(?<![a-z0-9]){re.escape(name)}(?![a-z0-9])", text) or _misspells(text, name)
+        for name in pod_set.cluster_names
+        for text in texts
+    )
+
+
+def _misspells(text: str, name: str) -> bool:
+    """Return true for ``potery`` and ``pottery``, but false for siblings such as ``bus-a`` and ``bus-b``."""
+    return text[-1:] == name[-1:] and is_slip(text, name)
+
+
+def names_other_workload(selector: Selector, pod_set: PodSet, index: PodIndex) -> bool:
+    """Return whether a selector names a program whose pods momlint does not know."""
+    own = {*pod_set.cluster_names, *pod_set.labels.values()}
+    values = [value for value in wanted_values(selector) if value not in own]
+    if (words_of(" ".join(values)) - words_of(" ".join(own))) & _OTHER_ROLES:
+        return True
+    return any(
+        resource.kind in (pod_set.owner.kind, *RELEASES) or text_at(resource.body, "spec", "replicas")
+        for resource in index.neighbours.objects(values)
+        if resource.name.value in values
+    )
+
+
+def missed_members(rule: str, at: Scalar, selector: Selector, pod_set: PodSet, advice: str) -> Problem:
+    """Return the warning for the selector at `at`. `rule` is the phrase for what it belongs to."""
+    name = pod_set.cluster_names[0]
+    known = {key: value for key, value in pod_set.labels.items() if is_label_value(value)}
+    labels = {key: value for key, value in known.items() if key not in pod_set.guessed_labels}
+    label = ""
+    for term in selector:
+        if term.operator == "In" and term.key not in pod_set.labels:
+            label = f"the pods have no label `{term.key}`"
+        elif term.operator == "In" and term.key in labels and labels[term.key] not in term.values:
+            label = f"the pods have `{term.key}: {labels[term.key]}`"
+    return Problem(
+        "MOM509",
+        at.span,
+        phrase("selector-misses-members", rule=rule, cluster=name),
+        f"{advice}; the pods have the labels `{flow(labels)}`",
+        file=at.source.file,
+        label=label,
+        data={"broker": name},
+    )
+
+
+class _Candidate(NamedTuple):
+    pod_set: PodSet
+    endpoint: PodEndpoint
+
+    def matches(self, selector: Selector) -> bool | None:
+        result = self.endpoint.matches(selector)
+        if result is False and self.pod_set.guessed_labels:
+            stated = tuple(term for term in selector if term.key not in self.pod_set.guessed_labels)
+            return all_of([self.endpoint.matches(stated), None])
+        return result
+
+    def resembles(self, selector: Selector) -> bool:
+        """Return whether a selector has a sign of this pod. Any selector may match a pod with unknown labels."""
+        name = self.pod_set.cluster_names[0]
+        return any(name in value or value in self.pod_set.labels.values() for value in wanted_values(selector))
 
 
 def wanted_values(selector: Selector) -> list[str]:

@@ -4,7 +4,7 @@ A pod is *isolated* in a direction once any policy selects it. It then accepts o
 selecting policies allows. An *allowance* is one peer of a rule, with the rule's ports. A result of None means that the
 repository does not show the answer.
 
-Decides whether an egress rule lets a pod reach the cluster's DNS server. A result of None means unknown.
+`allows_dns` decides whether an egress rule lets a pod reach the cluster's DNS server.
 """
 
 from __future__ import annotations

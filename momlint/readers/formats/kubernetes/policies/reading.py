@@ -1,6 +1,6 @@
 """Converts NetworkPolicy objects to `DirectedPolicy` records, with the defaults of the Kubernetes API.
 
-Finds the NetworkPolicies that lie beside a set of plain manifests, in files of their own.
+`PolicyFiles` finds the policies that lie beside a set of plain manifests, in files of their own.
 """
 
 from __future__ import annotations

@@ -1,6 +1,7 @@
-"""Matches label selectors against pods, in three-valued logic. None means that the repository does not show it.
+"""Matches the label selectors of NetworkPolicies and Services against pods.
 
-Describes a pod for the selectors of NetworkPolicies and Services.
+`identity_of` describes a pod for them. The logic is three-valued: None means that the repository does not show the
+answer.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
-"""Adds the objects that a renderer printed to an installation.
+"""Adds the objects that a renderer printed to an installation, each located in its source file.
 
-Finds the source line of a rendered line. Neither Helm nor Kustomize reports it, so the lines are compared.
+Neither Helm nor Kustomize reports the source of a rendered line, so `Locator` compares the lines.
 """
 
 from __future__ import annotations

@@ -1,9 +1,7 @@
 """Runs a renderer on a private copy of its input, with limits and without the user's environment.
 
-Masks the values in a renderer's error message.
-
-The message can quote any value, in any encoding. A word is therefore shown only if it belongs to the renderer's own
-wording, to the wording of a template, or to the name of a setting.
+The renderer's error message can quote any value, in any encoding. `masked_reason` therefore shows a word only if it
+belongs to the renderer's own wording, to the wording of a template, or to the name of a setting.
 """
 
 from __future__ import annotations
@@ -91,14 +89,6 @@ class RenderError(Exception):
     def __init__(self, why: str, help_: str = _CORRECT, printed: str = "") -> None:
         super().__init__(why)
         self.help, self.printed = help_, printed
-
-
-class _Outcome(NamedTuple):
-    """The result of one run, and its share of the time limit. A limit or the machine may keep it from repeating."""
-
-    result: bytes | RenderError
-    seconds: float = 0.0
-    is_repeatable: bool = True
 
 
 class Renderer:
@@ -214,6 +204,14 @@ class Renderer:
         if os.name == "nt":
             environment["SYSTEMROOT"] = os.environ.get("SYSTEMROOT", "")
         return environment
+
+
+class _Outcome(NamedTuple):
+    """The result of one run, and its share of the time limit. A limit or the machine may keep it from repeating."""
+
+    result: bytes | RenderError
+    seconds: float = 0.0
+    is_repeatable: bool = True
 
 
 def _rejects_input(exit_code: int, printed: bytes) -> bool:
