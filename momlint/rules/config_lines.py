@@ -1,3 +1,5 @@
+"""Looks up the source location and text of the lines that define routes, links and colours."""
+
 from __future__ import annotations
 
 from dataclasses import dataclass

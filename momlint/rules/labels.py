@@ -1,14 +1,11 @@
-"""Reports the sites and tags that a slip separates from their selectors, in the topology or in a custom rule.
+"""Reports the sites, tags, zones, racks and clusters whose names have a slip.
 
-A *label* is a site or a tag. A selector *wants* the labels that it matches. `counted_labels` judges the labels that
-failures count, whether or not a selector wants them.
+A *label* is such a name. A selector, in the topology or in a custom rule, *wants* the sites and tags that it matches.
+`find_misspelt_labels` reports a label that a slip separates from its selector.
 
-MOM113: reports a zone, site, rack or cluster that is typed in two ways, or that is only a placeholder.
-
-The zones ``eu-a`` and ``EU-A`` would fail apart, so a proof would count three zones where two exist. A label matters
-only if it is *counted*: a failure takes all its brokers, or it decides where replicas lie.
-
-Decides whether labels, such as zones, are spellings of one label or only placeholders.
+`CountedLabels` reports a label that is typed in two ways, or that is only a placeholder (MOM113), whether or not a
+selector wants it. The zones ``eu-a`` and ``EU-A`` would fail apart, so a proof would count three zones where two exist.
+A label matters only if it is *counted*: a failure takes all its brokers, or it decides where replicas lie.
 """
 
 from __future__ import annotations

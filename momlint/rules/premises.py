@@ -1,13 +1,13 @@
-"""MOM205: reports a specification whose premise no message meets, so that it holds in every network.
+"""Reports a specification whose premise is never met, so that it says nothing about the network (MOM205).
 
-The test knows the messages and the scenarios, but not the links. It assumes that a message can reach any broker, so
-``AG (loc = lobby -> colour = amber)`` is not reported, even if no link leads to the lobby.
+`find_impossible_premises` finds a premise that no message meets. The test knows the messages and the scenarios, but not
+the links. It assumes that a message can reach any broker, so ``AG (loc = lobby -> colour = amber)`` is not reported,
+even if no link leads to the lobby.
 
-MOM205: reports a premise that no run meets, such as the one that ``G a -> b`` has for lack of brackets.
-
-No run meets a premise if the specification still holds with FALSE as its conclusion. The analysers decide that like
-any other specification. In the path model, the test applies only to missing brackets, because another premise may
-describe a path that the network should never have. `premises` tests those without the links.
+`unmet_premise` finds a premise that no run meets, such as the one that ``G a -> b`` has for lack of brackets. No run
+meets a premise if the specification still holds with FALSE as its conclusion. The analysers decide that like any other
+specification. In the path model, the test applies only to missing brackets, because another premise may describe a path
+that the network should never have. `find_impossible_premises` tests those without the links.
 """
 
 from __future__ import annotations
@@ -83,6 +83,27 @@ def find_impossible_premises(topology: Topology) -> Iterator[Draft]:
         if any(isinstance(atom, BrokerUp) for atom in atoms(premise)):
             help_ += "; a broker is down only in the failures that you declare or tolerate"
         yield Draft("MOM205", spec.formula_place(), phrase("impossible-premise", title=title(spec)), help_)
+
+
+def unmet_premise(spec: Spec, holds: Callable[[Spec], bool], *, is_about_failover: bool = False) -> Iterator[Draft]:
+    """Yield a finding for the first premise of a true specification that no run meets."""
+    text = spec.text
+    for implication in _implications(parse(text, spec.logic)):
+        always = _unbracketed_always(implication)
+        if always is None and not is_about_failover:
+            continue
+        # The conclusion stays in the text, because its names select the model and the messages.
+        start, end = implication.right.start, implication.right.end
+        if not holds(replace(spec, text=f"{text[:start]}(FALSE & ({text[start:end]})){text[end:]}")):
+            continue
+        help_ = PREMISE_HELP
+        if always is not None:
+            scope = text[always.start + len(always.operator) : implication.end].strip()
+            bracketed = f"{text[: always.start]}{always.operator} ({scope}){text[implication.end :]}".strip()
+            help_ = f"`{always.operator}` applies only to the condition that follows it; write `{bracketed}`"
+        premise = text[implication.left.start : implication.left.end]
+        yield Draft("MOM205", spec.formula_place(), phrase("unmet-premise", title=title(spec), premise=premise), help_)
+        return
 
 
 def _premise(formula: Formula) -> Formula:
@@ -267,27 +288,6 @@ class _PremiseSearch:
             case TemporalOperation(_, operand, None):
                 return set().union(*(self._values(operand, later) for later in self._locations))
         return {False, True}
-
-
-def unmet_premise(spec: Spec, holds: Callable[[Spec], bool], *, is_about_failover: bool = False) -> Iterator[Draft]:
-    """Yield a finding for the first premise of a true specification that no run meets."""
-    text = spec.text
-    for implication in _implications(parse(text, spec.logic)):
-        always = _unbracketed_always(implication)
-        if always is None and not is_about_failover:
-            continue
-        # The conclusion stays in the text, because its names select the model and the messages.
-        start, end = implication.right.start, implication.right.end
-        if not holds(replace(spec, text=f"{text[:start]}(FALSE & ({text[start:end]})){text[end:]}")):
-            continue
-        help_ = PREMISE_HELP
-        if always is not None:
-            scope = text[always.start + len(always.operator) : implication.end].strip()
-            bracketed = f"{text[: always.start]}{always.operator} ({scope}){text[implication.end :]}".strip()
-            help_ = f"`{always.operator}` applies only to the condition that follows it; write `{bracketed}`"
-        premise = text[implication.left.start : implication.left.end]
-        yield Draft("MOM205", spec.formula_place(), phrase("unmet-premise", title=title(spec), premise=premise), help_)
-        return
 
 
 def may_lack_brackets(spec: Spec) -> bool:

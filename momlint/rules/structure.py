@@ -1,15 +1,11 @@
-"""The rules that read only the topology. The routed and the bridged analyser both run them.
+"""Reports the faults that need no routing model. The routed and the bridged analyser both run these rules.
 
-Each rule in ``rules/topology/`` is a ``find_*`` module with ``find(topology) -> Iterator[Draft]``. Start with
-`find_isolated_broker`, which is the simplest.
+    MOM201   a topic has no subscriber
+    MOM202   a topic has no publisher
+    MOM203   a broker has no links
+    MOM204   groups of linked brokers are disconnected from each other
 
-MOM203: report brokers that have no links.
-
-MOM204: report groups of linked brokers that are disconnected from each other.
-
-MOM202: report topics that have no publisher.
-
-MOM201: report topics that have no subscriber.
+`checks_of` lists the function of each rule. It takes a topology and yields drafts.
 """
 
 from __future__ import annotations

@@ -1,12 +1,11 @@
-"""Look up the source location and text of the lines that define routes, links and colours.
+"""Words the scope of a routed or bridged result: its service levels, tolerated failures and zones.
 
-Combines the findings of the service levels of one topology, and words their scopes.
+    merged_findings     combines the findings of the service levels of one topology
+    level_scopes        says what each level covers, for the verdict
+    tolerated_loss      describes the failures that ``tolerate`` covers
+    assumed_of_places   says what the ``zone`` of brokers means for a result
 
 Both analysers check each level as if its ``tolerate`` were that of the file, and only its entries had to be delivered.
-
-Words the failures that ``tolerate`` covers, for the scope of a verdict.
-
-Says what the ``zone`` of brokers means for a result, in routed and bridged topologies alike.
 """
 
 from __future__ import annotations

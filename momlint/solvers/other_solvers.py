@@ -1,7 +1,4 @@
-"""Run SMT-LIB scripts on bitwuzla, which pysmt does not support.
-
-Run SMT-LIB scripts on any installed solver that pysmt supports.
-"""
+"""Runs SMT-LIB scripts on solvers other than z3: through pysmt, or directly on bitwuzla, which pysmt lacks."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-"""Define the time and resource limits of solvers, and the error for exceeding them.
+"""Defines the interface common to all SMT solvers, their time and resource limits, and the error for exceeding those.
 
-Define the interface common to all SMT solvers.
+A `SolverSession` holds one script. ``session.find(Some(["a", "b"]))`` returns a model in which a or b is true, or None.
 """
 
 from __future__ import annotations
@@ -24,6 +24,26 @@ STEPS_PER_CALL = 10_000
 
 #: The name of a Boolean in the script, or a combination of formulas.
 Formula: TypeAlias = "str | Some | Every | No"
+
+
+class SolverSession(Protocol):
+    """A solver with one SMT-LIB script loaded."""
+
+    def find(self, also: Formula | None = None) -> SolverModel | None:
+        """Return a solution under an optional extra assumption, or None if there is none. May raise `GaveUp`."""
+        ...
+
+    def require(self, formula: Formula) -> None:
+        """Assert the formula for all later queries."""
+        ...
+
+
+class SolverModel(Protocol):
+    """A satisfying assignment. It is valid only until the next call to the session."""
+
+    def true(self, names: Sequence[str]) -> list[int]:
+        """Return the ascending indices of the Booleans in `names` that are true."""
+        ...
 
 
 class GaveUp(Exception):
@@ -99,23 +119,3 @@ class No(NamedTuple):
     """The negation of a formula."""
 
     part: Formula
-
-
-class SolverSession(Protocol):
-    """A solver with one SMT-LIB script loaded."""
-
-    def find(self, also: Formula | None = None) -> SolverModel | None:
-        """Return a solution under an optional extra assumption, or None if there is none. May raise `GaveUp`."""
-        ...
-
-    def require(self, formula: Formula) -> None:
-        """Assert the formula for all later queries."""
-        ...
-
-
-class SolverModel(Protocol):
-    """A satisfying assignment. It is valid only until the next call to the session."""
-
-    def true(self, names: Sequence[str]) -> list[int]:
-        """Return the ascending indices of the Booleans in `names` that are true."""
-        ...

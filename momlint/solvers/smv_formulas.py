@@ -1,7 +1,4 @@
-"""Writes formulas in NuSMV syntax.
-
-Maps broker, colour and topic names to legal NuSMV constants, keeping each name where possible.
-"""
+"""Writes formulas in NuSMV syntax, with legal constants. Brokers, colours and topics keep their names if they can."""
 
 from __future__ import annotations
 

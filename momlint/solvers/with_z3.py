@@ -1,19 +1,15 @@
-"""Compute unsatisfiable cores with z3.
+"""Runs SMT-LIB scripts on z3. z3 is slow to import, so it is imported on first use.
 
-Find a provably optimal model of a script with soft assertions, using z3.
+    >>> script = "(declare-const a Bool) (declare-const b Bool) (assert (=> a b))"
+    >>> session = Z3Session(script, SolverLimits(rlimit=100_000))
+    >>> session.find("a").true(["a", "b"])  # If a is true, both are.
+    [0, 1]
+    >>> session.find(Every(["a", No("b")])) is None
+    True
 
-Run SMT-LIB scripts on z3. z3 is slow to import, so it is imported on first use.
-
-Set up z3, and keep the queries of one check apart from those of another.
-
-z3 numbers the terms of a context, reuses the numbers, and orders its search by them. Its work on a query, and its
-model, therefore depend on the earlier queries in that context. A new context takes a few milliseconds and 17 MB, so
-the queries of one check share theirs.
-
-Interrupt a z3 call that has used up its CPU time.
-
-z3's own timeout counts elapsed time, and a Python signal handler cannot run until z3 returns. One background thread
-therefore watches the calls of all other threads.
+`CoreSolver` computes unsatisfiable cores, and `optimum` finds a provably optimal model of a script with soft
+assertions. `own_contexts` keeps the queries of one check apart from those of another. `before_deadline` interrupts a
+call that has used up its CPU time.
 """
 
 from __future__ import annotations
@@ -43,74 +39,6 @@ MAX_SYMBOLS = 100_000
 T = TypeVar("T")
 
 _POLL_SECONDS = 0.05
-
-
-class CoreSolver:
-    """An SMT-LIB script that is solved under assumptions. Methods raise `GaveUp` if z3 exceeds `limits`."""
-
-    def __init__(self, text: str, limits: SolverLimits) -> None:
-        import z3
-
-        self._limits = limits
-        self._solver = z3.Solver(ctx=context_for("cores").z3)
-        self._solver.set(rlimit=limits.rlimit)
-        load_script(self._solver, text)
-
-    def core(self, names: Sequence[str]) -> list[str] | None:
-        """Return a subset of the Booleans `names` that cannot all be true, or None if all can."""
-        import z3
-
-        literals = [z3.Bool(name, ctx=self._solver.ctx) for name in names]
-        if is_satisfiable(self._solver, self._limits, *literals):
-            return None
-        in_core = {str(literal) for literal in self._solver.unsat_core()}
-        return [name for name in names if name in in_core]
-
-
-def optimum(text: str, names: list[str], limits: SolverLimits) -> list[str] | None:
-    """Return the Booleans in `names` that are true in an optimal model of `text`, or None if it is unsatisfiable.
-
-    Groups (``:id``) of ``assert-soft`` assertions are optimised lexicographically, in order of first appearance. Raises
-    `momlint.solvers.sessions.GaveUp` if z3 cannot prove optimality within `limits`.
-    """
-    import z3
-
-    optimiser = z3.Optimize(ctx=context_for("optimum").z3)
-    optimiser.set(priority="lex", rlimit=limits.rlimit)
-    load_script(optimiser, text)
-    if not is_satisfiable(optimiser, limits):
-        return None
-    model = optimiser.model()
-    true = {str(symbol) for symbol in model.decls() if z3.is_true(model[symbol])}
-    return [name for name in names if name in true]
-
-
-class _Symbols:
-    """A cache from each Boolean's name to raw z3 pointers: (term, declaration, negation).
-
-    Scripts reuse the same names, so each symbol is created once per context.
-    """
-
-    def __init__(self, context: Any) -> None:
-        self.context = context
-        self.known: dict[str, tuple[Any, Any, Any]] = {}
-        self._kept: list[Any] = []  # Holding a term keeps its declaration alive.
-
-    def make(self, name: str) -> tuple[Any, Any, Any]:
-        import z3
-
-        term = z3.Bool(name, self.context)
-        negation = z3.Not(term)
-        self._kept += (term, negation)
-        pointers = term.ast, z3.Z3_get_app_decl(self.context.ref(), term.ast), negation.ast
-        self.known[name] = pointers
-        return pointers
-
-
-def _refresh_symbols(context: SolverContext) -> None:
-    """Give a context an empty symbol cache, if it has none or its own is too large."""
-    if context.symbols is None or len(context.symbols.known) > MAX_SYMBOLS:
-        context.symbols = _Symbols(context.z3)
 
 
 class Z3Session:
@@ -238,6 +166,74 @@ class Z3Session:
         return term
 
 
+class CoreSolver:
+    """An SMT-LIB script that is solved under assumptions. Methods raise `GaveUp` if z3 exceeds `limits`."""
+
+    def __init__(self, text: str, limits: SolverLimits) -> None:
+        import z3
+
+        self._limits = limits
+        self._solver = z3.Solver(ctx=context_for("cores").z3)
+        self._solver.set(rlimit=limits.rlimit)
+        load_script(self._solver, text)
+
+    def core(self, names: Sequence[str]) -> list[str] | None:
+        """Return a subset of the Booleans `names` that cannot all be true, or None if all can."""
+        import z3
+
+        literals = [z3.Bool(name, ctx=self._solver.ctx) for name in names]
+        if is_satisfiable(self._solver, self._limits, *literals):
+            return None
+        in_core = {str(literal) for literal in self._solver.unsat_core()}
+        return [name for name in names if name in in_core]
+
+
+def optimum(text: str, names: list[str], limits: SolverLimits) -> list[str] | None:
+    """Return the Booleans in `names` that are true in an optimal model of `text`, or None if it is unsatisfiable.
+
+    Groups (``:id``) of ``assert-soft`` assertions are optimised lexicographically, in order of first appearance. Raises
+    `momlint.solvers.sessions.GaveUp` if z3 cannot prove optimality within `limits`.
+    """
+    import z3
+
+    optimiser = z3.Optimize(ctx=context_for("optimum").z3)
+    optimiser.set(priority="lex", rlimit=limits.rlimit)
+    load_script(optimiser, text)
+    if not is_satisfiable(optimiser, limits):
+        return None
+    model = optimiser.model()
+    true = {str(symbol) for symbol in model.decls() if z3.is_true(model[symbol])}
+    return [name for name in names if name in true]
+
+
+class _Symbols:
+    """A cache from each Boolean's name to raw z3 pointers: (term, declaration, negation).
+
+    Scripts reuse the same names, so each symbol is created once per context.
+    """
+
+    def __init__(self, context: Any) -> None:
+        self.context = context
+        self.known: dict[str, tuple[Any, Any, Any]] = {}
+        self._kept: list[Any] = []  # Holding a term keeps its declaration alive.
+
+    def make(self, name: str) -> tuple[Any, Any, Any]:
+        import z3
+
+        term = z3.Bool(name, self.context)
+        negation = z3.Not(term)
+        self._kept += (term, negation)
+        pointers = term.ast, z3.Z3_get_app_decl(self.context.ref(), term.ast), negation.ast
+        self.known[name] = pointers
+        return pointers
+
+
+def _refresh_symbols(context: SolverContext) -> None:
+    """Give a context an empty symbol cache, if it has none or its own is too large."""
+    if context.symbols is None or len(context.symbols.known) > MAX_SYMBOLS:
+        context.symbols = _Symbols(context.z3)
+
+
 def _literals(formula: Formula) -> list[str | No] | None:
     """Return the literals of a conjunction of literals, or None for any other formula."""
     if isinstance(formula, str):
@@ -277,7 +273,12 @@ class Z3Model:
 
 
 class SolverContext:
-    """A `z3.Context`, with the `symbols` that its sessions have cached by name."""
+    """A `z3.Context`, with the `symbols` that its sessions have cached by name.
+
+    z3 numbers the terms of a context, reuses the numbers, and orders its search by them. Its work on a query, and its
+    model, therefore depend on the earlier queries in that context. A new context takes a few milliseconds and 17 MB, so
+    the queries of one check share theirs.
+    """
 
     def __init__(self) -> None:
         import z3
@@ -350,7 +351,11 @@ class _Call:
 
 
 class _Watchdog:
-    """The watching thread. It starts with the first call, and sleeps while there is none."""
+    """The watching thread. It starts with the first call, and sleeps while there is none.
+
+    z3's own timeout counts elapsed time, and a Python signal handler cannot run until z3 returns. One background thread
+    therefore watches the calls of all other threads.
+    """
 
     def __init__(self) -> None:
         self.reset()

@@ -1,23 +1,11 @@
-"""Number the elements that can fail (links, brokers and shared-risk groups), and apply failures to overlays.
+"""Applies failures to the links of an overlay, and tells which brokers stay connected in each colour.
 
-With 3 links and 2 brokers, elements 0 to 2 are the links, 3 and 4 are the brokers, and 5 is the first group. An
-argument named ``promise`` is the topology's ``tolerate`` requirement: how many of each kind may fail at once.
-A site is a group here.
+An *arc* is one direction of a link. An *element* is a link, broker or shared-risk group that can fail. With 3 links and
+2 brokers, elements 0 to 2 are the links, 3 and 4 are the brokers, and 5 is the first group. An argument named
+``promise`` is the topology's ``tolerate`` requirement: how many of each kind may fail at once. A site is a group here.
 
-Compute the working directed links and the connectivity of brokers in each colour.
-
-In array shapes, N counts the brokers, A the arcs and K the given colours. `separated` and `unconnected` are the main
-entry points.
-
-List the arcs that a message may take from a broker, without visiting the arcs into other leaves.
-
-A leaf is a next hop only if it is the destination.
-
-Test connectivity in an overlay with non-transit brokers, without a search through them.
-
-A path from one leaf to another takes a link into the core, crosses it, and takes a link out of it, unless a link joins
-the two leaves directly. Only the core therefore needs a search. A failure that leaves the rest of the core as connected
-as before affects only the leaves next to it.
+`with_failures` turns sets of elements into colours. `separated` and `unconnected` then find the pairs without a path.
+In array shapes, N counts the brokers, A the arcs and K the given colours.
 """
 
 from __future__ import annotations
@@ -57,18 +45,6 @@ _DENSE_CELLS = 1 << 22
 _BitSets: TypeAlias = NDArray[np.uint64]
 #: Returns what each node reaches, given the number of nodes and the tails and heads of their sorted arcs.
 Closure: TypeAlias = Callable[[int, NDArray[np.int32], NDArray[np.int32]], _BitSets]
-
-
-class Draw(NamedTuple):
-    """Exactly `number` of the elements in `pool` fail."""
-
-    noun: ElementNoun
-    number: int
-    pool: Sequence[int]
-
-
-#: The links, brokers, groups and sites that fail together, in this order.
-Split: TypeAlias = tuple[Draw, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -186,6 +162,18 @@ class Elements:
                     yield failure
                 if may_repeat:
                     seen.add(failure)
+
+
+class Draw(NamedTuple):
+    """Exactly `number` of the elements in `pool` fail."""
+
+    noun: ElementNoun
+    number: int
+    pool: Sequence[int]
+
+
+#: The links, brokers, groups and sites that fail together, in this order.
+Split: TypeAlias = tuple[Draw, ...]
 
 
 def failures_of(split: Split) -> Iterator[tuple[int, ...]]:
@@ -605,7 +593,10 @@ def unconnected(
 
 
 class Exits:
-    """Indexes arcs by their tail. `transit` is bool[N], or None if there are no leaves."""
+    """Indexes arcs by their tail. `transit` is bool[N], or None if there are no leaves.
+
+    A leaf is a next hop only if it is the destination.
+    """
 
     def __init__(
         self, n: int, tail: NDArray[np.int32], head: NDArray[np.int32], transit: NDArray[np.bool_] | None
@@ -655,7 +646,12 @@ class _Gateways:
 
 
 class LeafPairs:
-    """Finds the pairs among `sources` and `dests` that have no path after a failure."""
+    """Finds the pairs among `sources` and `dests` that have no path after a failure.
+
+    A path from one leaf to another takes a link into the core, crosses it, and takes a link out of it, unless a link
+    joins the two leaves directly. Only the core therefore needs a search. A failure that leaves the rest of the core as
+    connected as before affects only the leaves next to it.
+    """
 
     def __init__(
         self, overlay: Overlay, sources: NDArray[np.integer], dests: NDArray[np.integer], closure: Closure

@@ -1,9 +1,7 @@
-"""Store many sets of colours (failure scenarios) as one flat array of sorted ids plus a start offset for each set.
+"""Provides numpy helpers for sorted keys, and for ragged arrays, which store lists of different lengths in one array.
 
 Set r is ``listed[start[r]:start[r + 1]]``. For example, {0, 2}, {} and {1} are stored as ``listed = [0, 2, 1]`` and
 ``start = [0, 2, 2, 3]``. Recovery tables keep the colours of their routes in this form.
-
-Provide numpy helpers for sorted keys and for ragged arrays, which store lists of different lengths in one array.
 """
 
 from __future__ import annotations

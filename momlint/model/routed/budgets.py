@@ -1,7 +1,11 @@
-"""Define `BudgetModel`: the routing rules and the budgets of a topology, in exact integers.
+"""Defines `BudgetModel`: the routing rules and the budgets of a topology, in exact integers.
 
 It reads the topology and not the computed next hops of `Overlay`, so that its users check those too. Only recovery
 tables come from the overlay.
+
+`PathTree` keeps the shortest paths between one broker and all transit brokers. A failure changes only the paths that
+used it, so a repair searches only the brokers beyond it. A `LengthWitness` takes the lengths that a search has found to
+the solver, which checks them.
 """
 
 from __future__ import annotations
@@ -37,51 +41,6 @@ Route: TypeAlias = tuple[int, int]
 BoundRow: TypeAlias = tuple[int, int, int]
 #: The brokers that a failure affects. None means that it leaves no path.
 Repair: TypeAlias = "dict[int, Reach | None]"
-
-
-class Arc(NamedTuple):
-    """One direction of a link. `delay` includes the processing time of `head`."""
-
-    tail: int
-    head: int
-    link: int
-    cost: int
-    delay: int
-
-    def length(self, measure: Measure) -> int:
-        """Return what the arc adds to a path."""
-        return self.delay if measure == "latency" else 1
-
-
-class Budget(NamedTuple):
-    """The limits of one measure of a topic, without and with a failure. None means no limit."""
-
-    topic: int
-    measure: Measure
-    normal: int | None
-    failure: int | None
-
-
-class BudgetQuery(NamedTuple):
-    """A solver's script: for the paths of some `budgets` towards `dest`, or for their distances if `dest` is None."""
-
-    budgets: Collection[Budget]
-    dest: int | None = None
-
-
-class UplinkGoal(NamedTuple):
-    """What must hold over each uplink of a topic: one `budget`, or delivery if that is None."""
-
-    topic: int
-    budget: Budget | None = None
-
-
-class Server(NamedTuple):
-    """A broker that serves the clients of `home` if it is up and all brokers in `after` are down."""
-
-    broker: int
-    home: int
-    after: tuple[int, ...]
 
 
 class BudgetModel:
@@ -292,6 +251,51 @@ class BudgetModel:
                 for head, parallel in self.hops[source].items():
                     arcs += parallel if head == dest or not self.is_stub[head] else ()
         return [arc for arc in arcs if arc.tail != dest]
+
+
+class Arc(NamedTuple):
+    """One direction of a link. `delay` includes the processing time of `head`."""
+
+    tail: int
+    head: int
+    link: int
+    cost: int
+    delay: int
+
+    def length(self, measure: Measure) -> int:
+        """Return what the arc adds to a path."""
+        return self.delay if measure == "latency" else 1
+
+
+class Budget(NamedTuple):
+    """The limits of one measure of a topic, without and with a failure. None means no limit."""
+
+    topic: int
+    measure: Measure
+    normal: int | None
+    failure: int | None
+
+
+class BudgetQuery(NamedTuple):
+    """A solver's script: for the paths of some `budgets` towards `dest`, or for their distances if `dest` is None."""
+
+    budgets: Collection[Budget]
+    dest: int | None = None
+
+
+class UplinkGoal(NamedTuple):
+    """What must hold over each uplink of a topic: one `budget`, or delivery if that is None."""
+
+    topic: int
+    budget: Budget | None = None
+
+
+class Server(NamedTuple):
+    """A broker that serves the clients of `home` if it is up and all brokers in `after` are down."""
+
+    broker: int
+    home: int
+    after: tuple[int, ...]
 
 
 def stubs_of(topology: Topology) -> list[bool]:

@@ -1,3 +1,10 @@
+"""Builds the three standard failover properties of every broker, as LTL formulas.
+
+G must cover the whole implication. Without brackets, ``G !broker1.state -> X (…)`` means ``(G !broker1.state) -> X
+(…)``. That is vacuously true in any model that starts with its brokers up, even if the right side is contradictory. The
+same applies to ``G (Y !broker1.state & broker1.state) -> X (…)``.
+"""
+
 from __future__ import annotations
 
 from collections.abc import Iterable
@@ -18,14 +25,6 @@ from momlint.model.formulas.vocabulary import ends_of
 
 if TYPE_CHECKING:
     from momlint.model.formulas.vocabulary import SpecVocabulary
-
-
-class FailoverProperty(NamedTuple):
-    """A failover property: its kind, broker id and LTL formula."""
-
-    kind: Literal["adopted", "matched", "returned"]
-    broker: int
-    formula: Formula
 
 
 def takeover_properties(names: SpecVocabulary) -> list[FailoverProperty]:
@@ -66,6 +65,14 @@ def takeover_properties(names: SpecVocabulary) -> list[FailoverProperty]:
             )
         )
     return properties
+
+
+class FailoverProperty(NamedTuple):
+    """A failover property: its kind, broker id and LTL formula."""
+
+    kind: Literal["adopted", "matched", "returned"]
+    broker: int
+    formula: Formula
 
 
 def _all(formulas: Iterable[Formula]) -> Formula:

@@ -1,3 +1,14 @@
+"""Holds, as ordered cases for a solver, how failover, uplinks and ties change the next hops of an overlay.
+
+A message has these variables besides ``src``, ``dest`` and ``colour``:
+
+- ``src_broker`` and ``dest_broker`` serve the two clients after any failover.
+- ``src_hub`` is the next hop of an edge that sends the message, and ``dest_hub`` is the hub of an edge that receives
+  it. Without an edge or a working uplink, they equal the broker.
+
+The message starts at ``src_broker``. Where no case applies, it takes the overlay's next hop towards ``dest_hub``.
+"""
+
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence

@@ -1,36 +1,20 @@
-"""Represent link costs as exact integers, so that equal-cost paths compare equal.
+"""Defines `Overlay`, which holds the links, failures and next hops of a routed topology as arrays.
 
-Tie-breaking compares sums for equality, which fails in floating point: ``0.1 + 0.2 != 0.3``. A tolerance would merge
-paths that really differ, and could create a loop over a very cheap link. Each cost is therefore stored as an integer
-multiple of a common unit.
+All engines, templates and rules read it. Take the triangle a, b, c, in which the colour ``red`` fails the link a–b:
 
-Define `Overlay`, the intermediate representation that all engines, templates and checks read.
+    next hop for b at   a   c
+    base                b   b
+    red                 c   b      one *delta*: a sends to c
 
 Next hops are stored as a base matrix plus the entries that differ in each colour (deltas). They are never expanded to
 colours × brokers². Each entry records its configured route, so that a finding can point to a source line.
 
-Pack colour and broker ids into single integers for fast sorting, joining and set operations.
+`Keys` packs a colour and two brokers into one integer, for fast sorting, joining and set operations. `ExactCosts` makes
+paths of equal cost compare equal.
 
-All path queries and results use these encodings. With n brokers:
-
-==========  =====================================  =====================================================
-name        number                                 meaning
-==========  =====================================  =====================================================
-``key``     ``(colour * n + dest) * n + loc``      the routing entry at loc for dest in a colour; for
-                                                   a failed delivery, loc is the source
-``cell``    ``dest * n + loc``                     a base entry, and its index in ``base.ravel()``
-``column``  ``colour * n + dest``                  all next hops of a colour for one destination
-``pair``    ``source * n + dest``                  a source and a destination, in that order; also a broker
-                                                   and a neighbour, or a broker and a route's destination
-==========  =====================================  =====================================================
-
-Sorting keys groups them by colour and then by column. The certificate checker does not use this module, because it
-must share no code with the engines.
-
-Refuse the arrays that grow with the square of a topology, before they use up the memory.
-
-The limits are fixed, so that a result does not depend on the machine. They aim at 4 GB, including the temporary arrays
-of the checks.
+The ``limit_`` functions refuse an array that grows with the square of a topology, before it uses up the memory. Their
+limits are fixed, so that a result does not depend on the machine. They aim at 4 GB, including the temporary arrays of
+the rules.
 """
 
 from __future__ import annotations
@@ -72,65 +56,6 @@ MAX_ENTRIES = 36_000_000
 MAX_STATES = 1_000_000_000
 #: The most brokers in a search for failures that holds a value for each two of them.
 MAX_SEARCHED = 16_000
-
-
-@dataclass(frozen=True, slots=True)
-class ExactCosts:
-    """Link costs as integers, with ``cost[i] == whole[i] * unit`` exactly.
-
-    `whole` is int64[A], or Python integers if a path's sum might overflow. `infinite` exceeds the cost of any simple
-    path and means "unreachable".
-    """
-
-    whole: NDArray[Any]
-    unit: Fraction
-    infinite: int
-
-    def as_float(self, whole: NDArray[Any]) -> NDArray[np.float64]:
-        """Convert integer costs to the nearest float64. Values of `infinite` or more become inf.
-
-        Both sides of a comparison may come from different sets of arcs: equal costs give equal floats.
-        """
-        reached = np.asarray(whole < self.infinite, bool)
-        result = np.full(whole.shape, np.inf)
-        up, down = self.unit.numerator, self.unit.denominator
-        if self.infinite * up < FLOAT_EXACT and down < FLOAT_EXACT:
-            result[reached] = whole[reached].astype(np.float64) * up / down
-        else:
-            result[reached] = [_quotient(int(value) * up, down) for value in whole[reached].tolist()]
-        return result
-
-
-@lru_cache(1 << 14)
-def _quotient(up: int, down: int) -> float:
-    try:
-        return up / down
-    except OverflowError:  # a sum of finite costs stays finite: inf would read as unreachable
-        return sys.float_info.max
-
-
-def exact_costs(n: int, cost: NDArray[np.float64]) -> ExactCosts:
-    """Convert the link costs of `n` brokers to integer multiples of their greatest common unit.
-
-    A float stands for the shortest decimal that reads back as it (``repr``), which is what the user wrote.
-    Raises ValueError for a cost that is not a positive finite number.
-    """
-    if cost.size and not (np.isfinite(cost) & (cost > 0)).all():
-        raise ValueError("costs must be positive finite numbers")
-    return in_common_unit(n, cost)
-
-
-def in_common_unit(n: int, cost: NDArray[np.float64]) -> ExactCosts:
-    """Convert costs or delays as `exact_costs` does, but accept zero."""
-    distinct, inverse = np.unique(cost, return_inverse=True)
-    fractions = [decimal_of(value) for value in distinct.tolist()]
-    down = math.lcm(*(fraction.denominator for fraction in fractions))
-    scaled = [int(fraction * down) for fraction in fractions]
-    common = math.gcd(*scaled) or 1
-    whole = [value // common for value in scaled]
-    infinite = max(n, 1) * max(whole, default=1)
-    kind = np.int64 if 2 * infinite < INT64_SAFE else np.object_
-    return ExactCosts(np.array(whole, kind)[inverse], Fraction(common, down), infinite)
 
 
 @dataclass(frozen=True, slots=True)
@@ -242,6 +167,69 @@ class Overlay:
         return replace(self.with_deltas(slice(0)), base=empty, base_row=empty, routed=None, attached=None)
 
 
+@dataclass(frozen=True, slots=True)
+class ExactCosts:
+    """Link costs as integers, with ``cost[i] == whole[i] * unit`` exactly.
+
+    `whole` is int64[A], or Python integers if a path's sum might overflow. `infinite` exceeds the cost of any simple
+    path and means "unreachable".
+
+    Tie-breaking compares sums for equality, which fails in floating point: ``0.1 + 0.2 != 0.3``. A tolerance would
+    merge paths that really differ, and could create a loop over a very cheap link. Each cost is therefore stored as an
+    integer multiple of a common unit.
+    """
+
+    whole: NDArray[Any]
+    unit: Fraction
+    infinite: int
+
+    def as_float(self, whole: NDArray[Any]) -> NDArray[np.float64]:
+        """Convert integer costs to the nearest float64. Values of `infinite` or more become inf.
+
+        Both sides of a comparison may come from different sets of arcs: equal costs give equal floats.
+        """
+        reached = np.asarray(whole < self.infinite, bool)
+        result = np.full(whole.shape, np.inf)
+        up, down = self.unit.numerator, self.unit.denominator
+        if self.infinite * up < FLOAT_EXACT and down < FLOAT_EXACT:
+            result[reached] = whole[reached].astype(np.float64) * up / down
+        else:
+            result[reached] = [_quotient(int(value) * up, down) for value in whole[reached].tolist()]
+        return result
+
+
+@lru_cache(1 << 14)
+def _quotient(up: int, down: int) -> float:
+    try:
+        return up / down
+    except OverflowError:  # a sum of finite costs stays finite: inf would read as unreachable
+        return sys.float_info.max
+
+
+def exact_costs(n: int, cost: NDArray[np.float64]) -> ExactCosts:
+    """Convert the link costs of `n` brokers to integer multiples of their greatest common unit.
+
+    A float stands for the shortest decimal that reads back as it (``repr``), which is what the user wrote.
+    Raises ValueError for a cost that is not a positive finite number.
+    """
+    if cost.size and not (np.isfinite(cost) & (cost > 0)).all():
+        raise ValueError("costs must be positive finite numbers")
+    return in_common_unit(n, cost)
+
+
+def in_common_unit(n: int, cost: NDArray[np.float64]) -> ExactCosts:
+    """Convert costs or delays as `exact_costs` does, but accept zero."""
+    distinct, inverse = np.unique(cost, return_inverse=True)
+    fractions = [decimal_of(value) for value in distinct.tolist()]
+    down = math.lcm(*(fraction.denominator for fraction in fractions))
+    scaled = [int(fraction * down) for fraction in fractions]
+    common = math.gcd(*scaled) or 1
+    whole = [value // common for value in scaled]
+    infinite = max(n, 1) * max(whole, default=1)
+    kind = np.int64 if 2 * infinite < INT64_SAFE else np.object_
+    return ExactCosts(np.array(whole, kind)[inverse], Fraction(common, down), infinite)
+
+
 class _PartialTable:
     """A [dest, loc] matrix that stores only the rows of some destinations. Any other row raises IndexError."""
 
@@ -306,7 +294,24 @@ def marked(mask: NDArray[np.bool_]) -> tuple[NDArray[np.int64], NDArray[np.int64
 
 @dataclass(frozen=True, slots=True)
 class Keys:
-    """Packs colour, destination and broker ids into integer keys, and unpacks them. Accepts integers or arrays."""
+    """Packs colour, destination and broker ids into integer keys, and unpacks them. Accepts integers or arrays.
+
+    All path queries and results use these encodings. With n brokers:
+
+    ==========  =====================================  =====================================================
+    name        number                                 meaning
+    ==========  =====================================  =====================================================
+    ``key``     ``(colour * n + dest) * n + loc``      the routing entry at loc for dest in a colour; for
+                                                       a failed delivery, loc is the source
+    ``cell``    ``dest * n + loc``                     a base entry, and its index in ``base.ravel()``
+    ``column``  ``colour * n + dest``                  all next hops of a colour for one destination
+    ``pair``    ``source * n + dest``                  a source and a destination, in that order; also a broker
+                                                       and a neighbour, or a broker and a route's destination
+    ==========  =====================================  =====================================================
+
+    Sorting keys groups them by colour and then by column. The certificate checker does not use this module, because it
+    must share no code with the engines.
+    """
 
     n: int
 

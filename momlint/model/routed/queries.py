@@ -1,18 +1,11 @@
-"""Define the proofs by cases that this package finds, and that a solver checks.
+"""Defines the queries that an engine answers about an overlay, and the forms of its answers and proofs.
 
-A *case* stands for each tolerated failure that contains some elements. Suppose that one link may fail, and that
-a → b → d and a → c → d join the ends of a route. The case without any element then lists both paths, because no failure
-stops both. If both paths began with one link, the case would *branch* on that link, which gets a case of its own.
+A `RoutingQuery` asks, for example, whether a's messages reach b in the colours 0 and 1. An `Engine` answers
+`QueryProved`, `Refuted` with all failed deliveries, or `QueryUndecided`. A `Survey` lists the single points of failure.
+Workers answer a `DestinationQuery` in blocks of destinations.
 
-Define the query about the computed paths to some destinations, which workers answer in blocks.
-
-Define the result of the query about single points of failure.
-
-Define the engine interface and result types for delivery and connectivity queries.
-
-Define the interface for *witnesses*: labels on a graph that prove the answer to a query.
-
-One engine computes the labels. An SMT solver only checks them, which is much faster than its own search.
+An SMT solver checks a proof much faster than it searches. There are two kinds. A *witness* labels a graph, for example
+with the hop count of each routing entry (`Witnesses`). A *proof by cases* covers all tolerated failures (`Case`).
 """
 
 from __future__ import annotations
@@ -52,6 +45,56 @@ NEVER: Final = 1 << 40
 Answer = TypeVar("Answer")
 
 
+@dataclass(frozen=True, slots=True, eq=False)
+class RoutingQuery:
+    """A query whether a property holds for all the given broker pairs in all the given colours.
+
+    `sources` and `dests` (int32[P]) are distinct pairs, and `colours` (int32[K]) are distinct colours. The property
+    holds trivially if the source is the destination or if either has failed. `bound` is the hop limit for
+    ``arrive-within``.
+    """
+
+    kind: Kind
+    sources: NDArray[np.int32]
+    dests: NDArray[np.int32]
+    colours: NDArray[np.int32]
+    bound: int | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class QueryProved:
+    """The result that the property holds for every queried pair and colour."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Refuted:
+    """The result that the property fails, with all failed deliveries in `failing`.
+
+    Each delivery is encoded as ``(colour * n + dest) * n + source``, in a sorted int64 array.
+    """
+
+    failing: NDArray[np.int64]
+
+
+@dataclass(frozen=True, slots=True)
+class QueryUndecided:
+    """The result that the engine gave up, which never counts as a pass. `reason` is a clause shown to the user."""
+
+    reason: str
+    #: What the user can do, if more time would not help.
+    advice: str | None = None
+
+
+class Engine(Protocol):
+    """An engine that decides queries on an overlay. Faults in the topology never make it raise."""
+
+    name: str
+
+    def decide(self, overlay: Overlay, question: RoutingQuery) -> Verdict:
+        """Decide the query. A `Refuted` result lists every failing pair."""
+        ...
+
+
 class Path(NamedTuple):
     """The brokers of a path in order, and the links between them."""
 
@@ -82,6 +125,10 @@ class Case(NamedTuple):
     """Each failure of a case spares one of its `paths`, contains one of its `branches`, or leaves an end unserved.
 
     A case without a path may have an `enclosure`. `labels` concern the paths that are as cheap as the first.
+
+    A *case* stands for each tolerated failure that contains some elements. Suppose that one link may fail, and that a →
+    b → d and a → c → d join the ends of a route. The case without any element then lists both paths, because no failure
+    stops both. If both paths began with one link, the case would *branch* on that link, which gets a case of its own.
     """
 
     paths: Sequence[Path] = ()
@@ -180,57 +227,7 @@ class Cut:
 Survey: TypeAlias = tuple[Cut, ...]
 
 
-@dataclass(frozen=True, slots=True, eq=False)
-class RoutingQuery:
-    """A query whether a property holds for all the given broker pairs in all the given colours.
-
-    `sources` and `dests` (int32[P]) are distinct pairs, and `colours` (int32[K]) are distinct colours. The property
-    holds trivially if the source is the destination or if either has failed. `bound` is the hop limit for
-    ``arrive-within``.
-    """
-
-    kind: Kind
-    sources: NDArray[np.int32]
-    dests: NDArray[np.int32]
-    colours: NDArray[np.int32]
-    bound: int | None = None
-
-
-@dataclass(frozen=True, slots=True)
-class QueryProved:
-    """The result that the property holds for every queried pair and colour."""
-
-
-@dataclass(frozen=True, slots=True, eq=False)
-class Refuted:
-    """The result that the property fails, with all failed deliveries in `failing`.
-
-    Each delivery is encoded as ``(colour * n + dest) * n + source``, in a sorted int64 array.
-    """
-
-    failing: NDArray[np.int64]
-
-
-@dataclass(frozen=True, slots=True)
-class QueryUndecided:
-    """The result that the engine gave up, which never counts as a pass. `reason` is a clause shown to the user."""
-
-    reason: str
-    #: What the user can do, if more time would not help.
-    advice: str | None = None
-
-
 Verdict: TypeAlias = QueryProved | Refuted | QueryUndecided
-
-
-class Engine(Protocol):
-    """An engine that decides queries on an overlay. Faults in the topology never make it raise."""
-
-    name: str
-
-    def decide(self, overlay: Overlay, question: RoutingQuery) -> Verdict:
-        """Decide the query. A `Refuted` result lists every failing pair."""
-        ...
 
 
 class WrongWitness(Exception):

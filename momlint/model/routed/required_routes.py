@@ -1,10 +1,13 @@
-"""List the colours in which a route need not deliver.
+"""Lists the routes that the topics require, and the failures in which a route need not deliver.
 
-Apply the service levels of the topics to many routes at once. A route is a packed pair of home brokers.
+A topic with the publisher a and the subscribers b and c requires the routes a → b and a → c. A *route* is a pair of
+home brokers, packed into one integer, so each class here treats many routes at once:
 
-Map topics to the (publisher broker, subscriber broker) pairs that they require.
-
-Apply the rule of ``failures.unprotected``, which `momlint.prove.exemptions` states, to many routes at once.
+    Needs             the routes of each topic
+    placed_ends       the brokers that serve the ends of a route after failover
+    LevelRoutes       the routes that each service level binds
+    ExemptColours     the colours in which a route need not deliver
+    UnprotectedEnds   the rule of ``failures.unprotected``, which `momlint.prove.exemptions` states
 """
 
 from __future__ import annotations
@@ -32,77 +35,6 @@ if TYPE_CHECKING:
 
 #: Sorting is faster than marking if at most one in this many pairs of brokers is needed.
 _SPARSE = 64
-
-
-class ExemptColours(NamedTuple):
-    """The colours in which a route need not deliver.
-
-    `unserved` holds those in which the publishers, and then the subscribers, of each broker have no working broker.
-    `cut_off` holds those in which ``failures.unprotected`` or its service level exempts a pair of homes.
-    """
-
-    unserved: tuple[Sequence[Sequence[int]], Sequence[Sequence[int]]]
-    cut_off: Mapping[tuple[int, int], Sequence[int]]
-
-    @classmethod
-    def of_failed_ends(cls, overlay: Overlay) -> ExemptColours:
-        """Return the exemptions of a topology without ``takeover`` and ``unprotected``."""
-        down = [np.flatnonzero(failed).tolist() for failed in overlay.failed_broker.T]
-        return cls((down, down), {})
-
-    @classmethod
-    def of_topology(cls, topology: Topology, overlay: Overlay, scenarios: Sequence[Scenario] = ()) -> ExemptColours:
-        """Return the exemptions of the overlay's required pairs. Service levels need the `scenarios` of its colours."""
-        unserved: dict[str, list[list[int]]] = {role: [] for role in ROLES}
-        for role in ROLES:
-            for home in range(overlay.n):
-                servers = [home, *targets_of(topology.takeover, home, role)]
-                unserved[role].append(np.flatnonzero(overlay.failed_broker[:, servers].all(axis=1)).tolist())
-        routes = overlay.keys.pair(overlay.pair_source, overlay.pair_dest)
-        cut_off: dict[tuple[int, int], list[int]] = {}
-        levels = LevelRoutes(topology, routes)
-        for colour in range(overlay.colours):
-            is_exempt = unprotected_cuts(topology, overlay, colour, routes).exempt
-            if scenarios:
-                is_exempt = levels.exempt(scenarios[colour], is_exempt)
-            for route in routes[is_exempt].tolist():
-                cut_off.setdefault(overlay.keys.split_pair(route), []).append(colour)
-        return cls((unserved["publishers"], unserved["subscribers"]), cut_off)
-
-    def of(self, source: int, dest: int) -> tuple[int, ...]:
-        """Return the exempt colours of one route, ascending."""
-        return tuple(
-            sorted({*self.unserved[0][source], *self.unserved[1][dest], *self.cut_off.get((source, dest), ())})
-        )
-
-    def by_end(self) -> Iterator[tuple[str, int, Sequence[int]]]:
-        """Yield ``src`` or ``dest`` with each broker whose clients are unserved in some colours."""
-        for variable, colours_of in zip(("src", "dest"), self.unserved, strict=True):
-            yield from ((variable, broker, colours) for broker, colours in enumerate(colours_of) if colours)
-
-
-class LevelRoutes:
-    """Some `routes` that the topics of a topology require."""
-
-    def __init__(self, topology: Topology, routes: NDArray[np.int64]) -> None:
-        self._topology, self._routes = topology, routes
-        self._masks: dict[tuple[frozenset[str | None], bool], NDArray[np.bool_]] = {}
-
-    def exempt(self, scenario: Scenario, is_cut_off: NDArray[np.bool_]) -> NDArray[np.bool_]:
-        """Mark the routes that need not deliver. `is_cut_off` marks those that ``unprotected`` exempts."""
-        if not scenario.intolerant:
-            return is_cut_off
-        if scenario.is_written:
-            return is_cut_off & ~self._needed(scenario.intolerant, by_others=False)
-        return is_cut_off | ~self._needed(scenario.intolerant, by_others=True)
-
-    def _needed(self, keys: frozenset[str | None], *, by_others: bool) -> NDArray[np.bool_]:
-        """Mark the routes of the topics with some keys, or those of all other topics."""
-        if (keys, by_others) not in self._masks:
-            count = len(self._topology.brokers)
-            topics = [topic for topic in self._topology.topics if (topic.name in keys) != by_others]
-            self._masks[keys, by_others] = np.isin(self._routes, Needs.of(count, topics, range(count)).pairs)
-        return self._masks[keys, by_others]
 
 
 @dataclass(frozen=True)
@@ -178,6 +110,77 @@ class Needs:
         pairs, topics = self._by_pair
         first, last = np.searchsorted(pairs, (pair, pair + 1))
         return topics[first:last]
+
+
+class ExemptColours(NamedTuple):
+    """The colours in which a route need not deliver.
+
+    `unserved` holds those in which the publishers, and then the subscribers, of each broker have no working broker.
+    `cut_off` holds those in which ``failures.unprotected`` or its service level exempts a pair of homes.
+    """
+
+    unserved: tuple[Sequence[Sequence[int]], Sequence[Sequence[int]]]
+    cut_off: Mapping[tuple[int, int], Sequence[int]]
+
+    @classmethod
+    def of_failed_ends(cls, overlay: Overlay) -> ExemptColours:
+        """Return the exemptions of a topology without ``takeover`` and ``unprotected``."""
+        down = [np.flatnonzero(failed).tolist() for failed in overlay.failed_broker.T]
+        return cls((down, down), {})
+
+    @classmethod
+    def of_topology(cls, topology: Topology, overlay: Overlay, scenarios: Sequence[Scenario] = ()) -> ExemptColours:
+        """Return the exemptions of the overlay's required pairs. Service levels need the `scenarios` of its colours."""
+        unserved: dict[str, list[list[int]]] = {role: [] for role in ROLES}
+        for role in ROLES:
+            for home in range(overlay.n):
+                servers = [home, *targets_of(topology.takeover, home, role)]
+                unserved[role].append(np.flatnonzero(overlay.failed_broker[:, servers].all(axis=1)).tolist())
+        routes = overlay.keys.pair(overlay.pair_source, overlay.pair_dest)
+        cut_off: dict[tuple[int, int], list[int]] = {}
+        levels = LevelRoutes(topology, routes)
+        for colour in range(overlay.colours):
+            is_exempt = unprotected_cuts(topology, overlay, colour, routes).exempt
+            if scenarios:
+                is_exempt = levels.exempt(scenarios[colour], is_exempt)
+            for route in routes[is_exempt].tolist():
+                cut_off.setdefault(overlay.keys.split_pair(route), []).append(colour)
+        return cls((unserved["publishers"], unserved["subscribers"]), cut_off)
+
+    def of(self, source: int, dest: int) -> tuple[int, ...]:
+        """Return the exempt colours of one route, ascending."""
+        return tuple(
+            sorted({*self.unserved[0][source], *self.unserved[1][dest], *self.cut_off.get((source, dest), ())})
+        )
+
+    def by_end(self) -> Iterator[tuple[str, int, Sequence[int]]]:
+        """Yield ``src`` or ``dest`` with each broker whose clients are unserved in some colours."""
+        for variable, colours_of in zip(("src", "dest"), self.unserved, strict=True):
+            yield from ((variable, broker, colours) for broker, colours in enumerate(colours_of) if colours)
+
+
+class LevelRoutes:
+    """Some `routes` that the topics of a topology require."""
+
+    def __init__(self, topology: Topology, routes: NDArray[np.int64]) -> None:
+        self._topology, self._routes = topology, routes
+        self._masks: dict[tuple[frozenset[str | None], bool], NDArray[np.bool_]] = {}
+
+    def exempt(self, scenario: Scenario, is_cut_off: NDArray[np.bool_]) -> NDArray[np.bool_]:
+        """Mark the routes that need not deliver. `is_cut_off` marks those that ``unprotected`` exempts."""
+        if not scenario.intolerant:
+            return is_cut_off
+        if scenario.is_written:
+            return is_cut_off & ~self._needed(scenario.intolerant, by_others=False)
+        return is_cut_off | ~self._needed(scenario.intolerant, by_others=True)
+
+    def _needed(self, keys: frozenset[str | None], *, by_others: bool) -> NDArray[np.bool_]:
+        """Mark the routes of the topics with some keys, or those of all other topics."""
+        if (keys, by_others) not in self._masks:
+            count = len(self._topology.brokers)
+            topics = [topic for topic in self._topology.topics if (topic.name in keys) != by_others]
+            self._masks[keys, by_others] = np.isin(self._routes, Needs.of(count, topics, range(count)).pairs)
+        return self._masks[keys, by_others]
 
 
 def _flat(lists: list[tuple[int, ...]]) -> tuple[NDArray[np.int64], NDArray[np.int64]]:

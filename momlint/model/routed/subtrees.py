@@ -1,3 +1,10 @@
+"""Finds the routing entries whose path a colour changes, without following the paths in each colour.
+
+The next hops to a destination form trees. In depth-first order, the entries whose path leads through a given entry are
+one run: its *subtree*. A colour can change a path only within the subtrees of the entries that it changes, so an
+entry's position in them follows from a subtraction. The *cell* of an entry is ``row * n + loc``.
+"""
+
 from __future__ import annotations
 
 from typing import Any
@@ -7,6 +14,43 @@ from numpy.typing import NDArray
 
 from momlint.model.routed.arrays import ValueIndex, distinct, runs, segment_starts
 from momlint.model.routed.overlay import NO_HOP, Packing
+
+
+class Subtrees:
+    """The trees of some next hops (int32[row, loc]). A tree ends at a cell with `NO_HOP`, or in a loop."""
+
+    def __init__(self, hop: NDArray[np.int32]) -> None:
+        row_start = np.arange(len(hop))[:, None] * hop.shape[1]
+        parent = np.where(hop == NO_HOP, -1, row_start + hop).ravel()
+        onward = parent.copy()
+        levels = _depths(parent)
+        on_loop = lowest = np.zeros(0, np.intp)
+        if sum(cells.size for _, cells in levels) < parent.size:
+            on_loop, lowest = _loops(parent, hop.shape[1])
+            parent[lowest] = -1
+            levels = _depths(parent)
+        #: The number of cells in the subtree of each cell.
+        self.size = np.ones(parent.size, np.intp)
+        for _, cells in reversed(levels[1:]):
+            np.add.at(self.size, parent[cells], self.size[cells])
+        #: The position of each cell in `order`.
+        self.first = np.zeros(parent.size, np.intp)
+        after_parent = np.zeros(1, np.intp)
+        for which, cells in levels:
+            sizes = self.size[cells]
+            before = np.cumsum(sizes) - sizes
+            eldest = segment_starts(which)
+            after_parent[which[eldest]] -= before[eldest]
+            self.first[cells] = first = after_parent[which] + before
+            after_parent = first + 1
+        #: The cells in depth-first order.
+        self.order = np.empty(parent.size, np.intp)
+        self.order[self.first] = np.arange(parent.size)
+        #: The cell whose subtree holds all paths through each cell. A loop is cut open at its lowest cell.
+        self.top = np.arange(parent.size)
+        self.top[on_loop] = lowest
+        #: The position of each cell's next hop, relative to its own.
+        self.step = self.first[onward] - self.first
 
 
 class Upstream:
@@ -70,43 +114,6 @@ class Upstream:
         index = np.empty(self.cell.size, np.intp)
         index[self.marks] = np.arange(self.marks.size)
         return index[pointer], distance
-
-
-class Subtrees:
-    """The trees of some next hops (int32[row, loc]). A tree ends at a cell with `NO_HOP`, or in a loop."""
-
-    def __init__(self, hop: NDArray[np.int32]) -> None:
-        row_start = np.arange(len(hop))[:, None] * hop.shape[1]
-        parent = np.where(hop == NO_HOP, -1, row_start + hop).ravel()
-        onward = parent.copy()
-        levels = _depths(parent)
-        on_loop = lowest = np.zeros(0, np.intp)
-        if sum(cells.size for _, cells in levels) < parent.size:
-            on_loop, lowest = _loops(parent, hop.shape[1])
-            parent[lowest] = -1
-            levels = _depths(parent)
-        #: The number of cells in the subtree of each cell.
-        self.size = np.ones(parent.size, np.intp)
-        for _, cells in reversed(levels[1:]):
-            np.add.at(self.size, parent[cells], self.size[cells])
-        #: The position of each cell in `order`.
-        self.first = np.zeros(parent.size, np.intp)
-        after_parent = np.zeros(1, np.intp)
-        for which, cells in levels:
-            sizes = self.size[cells]
-            before = np.cumsum(sizes) - sizes
-            eldest = segment_starts(which)
-            after_parent[which[eldest]] -= before[eldest]
-            self.first[cells] = first = after_parent[which] + before
-            after_parent = first + 1
-        #: The cells in depth-first order.
-        self.order = np.empty(parent.size, np.intp)
-        self.order[self.first] = np.arange(parent.size)
-        #: The cell whose subtree holds all paths through each cell. A loop is cut open at its lowest cell.
-        self.top = np.arange(parent.size)
-        self.top[on_loop] = lowest
-        #: The position of each cell's next hop, relative to its own.
-        self.step = self.first[onward] - self.first
 
 
 def _depths(parent: NDArray[np.intp]) -> list[tuple[NDArray[np.intp], NDArray[np.intp]]]:

@@ -1,3 +1,10 @@
+"""Finds the required broker pairs whose delivery does not follow from another pair's delivery.
+
+The NuSMV export needs a specification only for these pairs. A proved path through a and then b covers the pair (a, b)
+only if a's own messages for b take the same path. Manually written tables need not have that property, so it is
+checked. The reverse direction is never assumed.
+"""
+
 from __future__ import annotations
 
 from itertools import pairwise

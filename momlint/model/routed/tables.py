@@ -1,16 +1,10 @@
-"""Remove the routing entries that the messages between some pairs of brokers cannot reach.
-
-No next hop leads through a non-transit broker, so only its own messages use its entries.
-
-Build the transition function for the CTL and NuSMV models.
-
-Every broker has exactly one successor per destination and colour. A delivered or dropped message stays at its broker.
-The function is stored as a base plus per-colour differences.
-
-Expand the next hops of one colour (failure scenario), and compute hop counts from them.
+"""Expands the next hops of an overlay into routing tables, and sums the hops or costs along their paths.
 
 A table is a matrix: ``hop[dest, loc]`` is the next hop of broker ``loc`` for destination ``dest``. Paths are summed by
 *pointer doubling*: each round replaces an entry's successor with its successor's successor, so log n rounds suffice.
+
+`for_pairs` drops the entries that some messages cannot reach. `moves` gives the tables as the transition function of
+the CTL and NuSMV models.
 """
 
 from __future__ import annotations
@@ -37,13 +31,32 @@ NEVER = -1
 End = Literal["arrived", "stopped", "looped"]
 
 
+def next_hops(overlay: Overlay, colour: int) -> tuple[NDArray[np.int32], NDArray[np.int32]]:
+    """Return the next hops and route indices of `colour`, including unusable ones (int32[dest, loc] each).
+
+    The caller must not change the arrays, because they may be the overlay's own.
+    """
+    cells = overlay.n * overlay.n
+    begin, end = np.searchsorted(overlay.delta_key, [colour * cells, (colour + 1) * cells])
+    if begin == end:
+        return overlay.base, overlay.base_row
+    hop, row = overlay.base.copy(), overlay.base_row.copy()
+    at = overlay.delta_key[begin:end] - colour * cells
+    hop.reshape(-1)[at] = overlay.delta_next[begin:end]
+    row.reshape(-1)[at] = overlay.delta_row[begin:end]
+    return hop, row
+
+
 def may_omit_entries(overlay: Overlay) -> bool:
     """Return whether `for_pairs` may give the engines only a part of an overlay."""
     return overlay.transit is not None and overlay.delta_key.size >= MANY_DELTAS
 
 
 def for_pairs(overlay: Overlay, sources: NDArray[np.int32], dests: NDArray[np.int32]) -> Overlay:
-    """Return an overlay that forwards the messages of some pairs like a complete `overlay`, but may be smaller."""
+    """Return an overlay that forwards the messages of some pairs like a complete `overlay`, but may be smaller.
+
+    No next hop leads through a non-transit broker, so only its own messages use its entries.
+    """
     if not may_omit_entries(overlay) or 2 * sources.size > overlay.keys.cells:
         return overlay
     return only_entries(overlay, used_entries(overlay, sources, dests))
@@ -74,6 +87,9 @@ class Moves:
       wherever the message stops.
     - ``key`` (int64[E], sorted, unique): ``(colour * N + dest) * N + loc`` for each successor that differs in a colour.
     - ``next`` (int32[E]): the successor for each key.
+
+    Every broker has exactly one successor per destination and colour. A delivered or dropped message stays at its
+    broker. The function is stored as a base plus per-colour differences.
     """
 
     n: int
@@ -142,22 +158,6 @@ def _dead_pairs(overlay: Overlay, pair: NDArray[np.int64], first_arc: NDArray[np
     tail, head = overlay.keys.split_pair(pair)
     result: NDArray[np.bool_] = dead | overlay.failed_broker[:, tail] | overlay.failed_broker[:, head]
     return result
-
-
-def next_hops(overlay: Overlay, colour: int) -> tuple[NDArray[np.int32], NDArray[np.int32]]:
-    """Return the next hops and route indices of `colour`, including unusable ones (int32[dest, loc] each).
-
-    The caller must not change the arrays, because they may be the overlay's own.
-    """
-    cells = overlay.n * overlay.n
-    begin, end = np.searchsorted(overlay.delta_key, [colour * cells, (colour + 1) * cells])
-    if begin == end:
-        return overlay.base, overlay.base_row
-    hop, row = overlay.base.copy(), overlay.base_row.copy()
-    at = overlay.delta_key[begin:end] - colour * cells
-    hop.reshape(-1)[at] = overlay.delta_next[begin:end]
-    row.reshape(-1)[at] = overlay.delta_row[begin:end]
-    return hop, row
 
 
 def hops_towards(

@@ -1,24 +1,11 @@
-"""Find the first smallest failure that cuts one of many routes, and keep the proofs of the routes that none cuts.
-
-If the routes outnumber the transit brokers, a *backbone* proves most of them at once. It grows from one broker. A
-neighbour joins if it reaches a working member in each failure, and back. The working members then always reach each
-other, so a route holds if each of its ends stays joined to any member. Those searches are short, and one for each end
-replaces one for each route.
-
-Decide whether one route keeps a path in each tolerated failure.
+"""Proves by cases that routes keep a path in each tolerated failure, or finds the first smallest failure that cuts one.
 
 If two more elements may fail, the search looks for three paths. No failure stops all three, unless it contains an
 element that two of them share. The case therefore branches only on the shared elements, and on those that move an end
 to its failover target. In a redundant network the paths share nothing, and one case covers every failure.
 
-Select the tolerated failures that can change a budgeted route, if brokers compute shortest paths after each failure.
-
-Suppose that a → b → d is the only shortest path of a route. A failure that spares a, b, d and the two links leaves it
-so. The search therefore fails each of those five elements in turn, finds the new shortest paths, and repeats that as
-often as ``tolerate`` allows. Every tolerated failure then contains a selected one that gives the route the same paths.
-The selected one has fewer elements and comes first, so it is also the one that a finding would show.
-
-Find a path with few hops that avoids earlier paths where it can. The search grows from both ends.
+`CaseSearch` decides one route, and `CutFinder` many. The solver checks their proofs in `momlint.solvers.routed.cases`.
+`FailureSearch` selects in a similar way the failures that can change a route's shortest paths.
 """
 
 from __future__ import annotations
@@ -96,25 +83,29 @@ class CutQuery:
         """Return the ends of a route."""
         return Ends.of(self.takeover, *route, self.moved)
 
-    def cuts(
-        self, route: Route, size: int, cases: Cases, is_wanted: Callable[[FailedIndices], bool]
-    ) -> Iterator[FailedIndices]:
-        """Yield the cuts of a route that count. See `CaseSearch.cuts`."""
-        for cut in self.search.cuts(self.ends(route), size, cases, is_wanted):
-            if not (cut.unprotected if self.only_protected else cut.is_exempt):
-                yield cut.failure
+    def is_cut(self, cut: NoPath) -> bool:
+        """Return whether a failure that leaves no path counts for this query."""
+        return not (cut.unprotected if self.only_protected else cut.is_exempt)
 
     def decide(self, route: Route, size: int, *, is_quick: bool) -> Cases | FailedIndices | None:
         """Return the proof of a route, or a cut. Return None if the search `is_quick` and needs too many cases."""
         cases: Cases = {}
-        cut = next(self.cuts(route, size, cases, lambda _: not is_quick or len(cases) < _QUICK_CASES), None)
-        if cut is not None:
-            return cut
+        visited = self.search.cases(self.ends(route), size, lambda _: not is_quick or len(cases) < _QUICK_CASES)
+        for failure, case, cut in visited:
+            if cut is not None and self.is_cut(cut):
+                return cut.failure
+            cases[failure] = case
         return None if is_quick and len(cases) >= _QUICK_CASES else cases
 
 
 class CutFinder:
-    """Answers a query. A mask (bool[P]) selects routes. No failure of fewer than `at_least` elements cuts any."""
+    """Answers a query. A mask (bool[P]) selects routes. No failure of fewer than `at_least` elements cuts any.
+
+    If the routes outnumber the transit brokers, a *backbone* proves most of them at once. It grows from one broker. A
+    neighbour joins if it reaches a working member in each failure, and back. The working members then always reach each
+    other, so a route holds if each of its ends stays joined to any member. Those searches are short, and one for each
+    end replaces one for each route.
+    """
 
     def __init__(self, query: CutQuery, at_least: int = 0, on_workers: OnWorkers | None = None) -> None:
         self._query = query
@@ -221,8 +212,9 @@ class CutFinder:
         def is_wanted(failure: FailedIndices) -> bool:
             return paths.visits < last_visit and (len(failure) < size or rank(failure) < rank(self._cuts[position]))
 
-        for cut in self._query.cuts(self._route(position), size, {}, is_wanted):
-            self._cuts[position] = cut
+        for _, _, cut in self._query.search.cases(self._query.ends(self._route(position)), size, is_wanted):
+            if cut is not None and self._query.is_cut(cut):
+                self._cuts[position] = cut.failure
         self._settled.add(position)
         self._visits_left = last_visit - paths.visits
 
@@ -247,6 +239,70 @@ class CutFinder:
         self._survives[waiting[is_joined]] = size
         remaining: NDArray[np.intp] = waiting[~is_joined]
         return remaining
+
+
+class CaseSearch:
+    """The search in the links of an overlay."""
+
+    def __init__(self, overlay: Overlay, elements: Elements, tolerate: Tolerate) -> None:
+        self.paths = PathFinder(overlay)
+        self.failures = FailureSearch(elements, tolerate)
+        self._unprotected = tolerate.unprotected
+        self._core = {broker for broker, relays in enumerate(self.paths.is_transit) if relays} - tolerate.unprotected
+
+    def cases(
+        self, ends: Ends, size: int, is_wanted: Callable[[FailedIndices], bool] | None = None
+    ) -> Iterator[tuple[FailedIndices, Case, NoPath | None]]:
+        """Yield failures of at most `size` elements, each with its case, and with a cut if it leaves no path.
+
+        The cuts include each minimal one. The search skips the failures that are not wanted, and their branches.
+        """
+        visited: set[FailedIndices] = set()
+        waiting: list[FailedIndices] = [()]
+        while waiting:
+            failure = waiting.pop()
+            if failure in visited or (is_wanted is not None and not is_wanted(failure)):
+                continue
+            case, cut = self._case(ends, failure, self.failures.room(failure, size))
+            visited.add(failure)
+            yield failure, case, cut
+            waiting += reversed(larger_failures(failure, case))
+
+    def prove(self, ends: Ends, size: int) -> Cases | NoPath:
+        """Return the cases of a route, or a failure that cuts it and is not exempt."""
+        cases: Cases = {}
+        for failure, case, cut in self.cases(ends, size):
+            if cut is not None and not cut.is_exempt:
+                return cut
+            cases[failure] = case
+        return cases
+
+    def _case(self, ends: Ends, failure: FailedIndices, room: Room) -> tuple[Case, NoPath | None]:
+        failed = self.failures.failed(failure)
+        if ends.down is not None and ends.down not in failed.brokers:
+            return Case(branches=sorted(room.stopping((), [ends.down]))), None
+        source = first_working(ends.sources, failed) if ends.sources else -1
+        dest = first_working(ends.dests, failed) if ends.dests else -1
+        if source is None or dest is None or (ends.is_candidate and failed.brokers.issuperset(ends.members)):
+            return Case(), None
+        if min(source, dest) < 0:
+            find = partial(self.paths.joining, max(source, dest), ends.members, failed, is_source=dest < 0)
+        else:
+            find = partial(self.paths.between, source, dest, failed)
+        movers = moving(room, (ends.sources, source), (ends.dests, dest))
+        first = find()
+        if isinstance(first, Path):
+            return covering_case(room, first, [end for end in (source, dest) if end >= 0], movers, find), None
+        unprotected = []
+        for brokers, server, is_source in ((ends.sources, source, True), (ends.dests, dest, False)):
+            if brokers and not ends.is_candidate and self._unprotected.issuperset((brokers[0], server)):
+                unprotected.append(server)
+                to_core = self.paths.joining(server, self._core, failed, is_source=is_source)
+                if isinstance(to_core, Enclosure):
+                    # The end stays cut off if more fails, unless it moves.
+                    case = Case(branches=sorted(moving(room, (brokers, server))), enclosure=to_core)
+                    return case, NoPath(failure, (source, dest), unprotected, to_core, is_exempt=True)
+        return Case(branches=sorted(movers)), NoPath(failure, (source, dest), unprotected, first, is_exempt=False)
 
 
 def _grow(search: CaseSearch, backbone: Backbone, seed: int, size: int) -> int:
@@ -371,66 +427,6 @@ def larger_failures(failure: FailedIndices, case: Case) -> list[FailedIndices]:
     return [tuple(sorted((*failure, element))) for element in case.branches]
 
 
-class CaseSearch:
-    """The search in the links of an overlay."""
-
-    def __init__(self, overlay: Overlay, elements: Elements, tolerate: Tolerate) -> None:
-        self.paths = PathFinder(overlay)
-        self.failures = FailureSearch(elements, tolerate)
-        self._unprotected = tolerate.unprotected
-        self._core = {broker for broker, relays in enumerate(self.paths.is_transit) if relays} - tolerate.unprotected
-
-    def cuts(
-        self, ends: Ends, size: int, cases: Cases, is_wanted: Callable[[FailedIndices], bool] | None = None
-    ) -> Iterator[NoPath]:
-        """Yield failures of at most `size` elements that leave no path. They include each minimal one.
-
-        The search adds its `cases`. It skips the failures that are not wanted, and their branches.
-        """
-        waiting: list[FailedIndices] = [()]
-        while waiting:
-            failure = waiting.pop()
-            if failure in cases or (is_wanted is not None and not is_wanted(failure)):
-                continue
-            case, cut = self._case(ends, failure, self.failures.room(failure, size))
-            cases[failure] = case
-            if cut is not None:
-                yield cut
-            waiting += reversed(larger_failures(failure, case))
-
-    def prove(self, ends: Ends, size: int) -> Cases | NoPath:
-        """Return the cases of a route, or a failure that cuts it and is not exempt."""
-        cases: Cases = {}
-        return next((cut for cut in self.cuts(ends, size, cases) if not cut.is_exempt), cases)
-
-    def _case(self, ends: Ends, failure: FailedIndices, room: Room) -> tuple[Case, NoPath | None]:
-        failed = self.failures.failed(failure)
-        if ends.down is not None and ends.down not in failed.brokers:
-            return Case(branches=sorted(room.stopping((), [ends.down]))), None
-        source = first_working(ends.sources, failed) if ends.sources else -1
-        dest = first_working(ends.dests, failed) if ends.dests else -1
-        if source is None or dest is None or (ends.is_candidate and failed.brokers.issuperset(ends.members)):
-            return Case(), None
-        if min(source, dest) < 0:
-            find = partial(self.paths.joining, max(source, dest), ends.members, failed, is_source=dest < 0)
-        else:
-            find = partial(self.paths.between, source, dest, failed)
-        movers = moving(room, (ends.sources, source), (ends.dests, dest))
-        first = find()
-        if isinstance(first, Path):
-            return covering_case(room, first, [end for end in (source, dest) if end >= 0], movers, find), None
-        unprotected = []
-        for brokers, server, is_source in ((ends.sources, source, True), (ends.dests, dest, False)):
-            if brokers and not ends.is_candidate and self._unprotected.issuperset((brokers[0], server)):
-                unprotected.append(server)
-                to_core = self.paths.joining(server, self._core, failed, is_source=is_source)
-                if isinstance(to_core, Enclosure):
-                    # The end stays cut off if more fails, unless it moves.
-                    case = Case(branches=sorted(moving(room, (brokers, server))), enclosure=to_core)
-                    return case, NoPath(failure, (source, dest), unprotected, to_core, is_exempt=True)
-        return Case(branches=sorted(movers)), NoPath(failure, (source, dest), unprotected, first, is_exempt=False)
-
-
 class Room:
     """What may still fail after elements of some `kinds` have failed: at most `size` further elements."""
 
@@ -475,7 +471,13 @@ class Room:
 
 
 class FailureSearch:
-    """Knows which elements may fail together, and branches on the elements of a route's shortest paths."""
+    """Knows which elements may fail together, and branches on the elements of a route's shortest paths.
+
+    Suppose that a → b → d is the only shortest path of a route. A failure that spares a, b, d and the two links leaves
+    it so. The search therefore fails each of those five elements in turn, finds the new shortest paths, and repeats
+    that as often as ``tolerate`` allows. Every tolerated failure then contains a selected one that gives the route the
+    same paths. The selected one has fewer elements and comes first, so it is also the one that a finding would show.
+    """
 
     def __init__(self, elements: Elements, tolerate: Tolerate) -> None:
         self.tolerate = tolerate

@@ -1,8 +1,7 @@
 """Finds the subscribers that compete for the messages of an address, because a router gives each to only one of them.
 
-The readers state the rules of each router (`momlint.model.facts.distribution`). A rule does harm only at a fork.
-
-Finds the routers at which the paths to two subscribers part. Only those must copy a message.
+The readers state the rules of each router (`momlint.model.facts.distribution`). A rule does harm only at a *fork*: a
+router at which the paths to two subscribers part. If a reaches both b and c through r, then only r must copy a message.
 
 An edge may use any of its hubs. A broker with transit is its own hub.
 """
@@ -40,6 +39,28 @@ from momlint.model.topology.takeover import Role, targets_of
 
 #: The subscribers that each broker may serve. A subscriber is the index of its own broker.
 _Served: TypeAlias = Mapping[int, set[int]]
+
+
+def competition_causes(topology: Topology) -> list[CompetitionCause]:
+    """Return the settings that let subscribers compete, the surest first.
+
+    Raise `InputTooLarge` if a filter and the rules have too many wildcards to compare.
+    """
+    routers = Routers(topology)
+    found = []
+    for topic, subscribers, has_several in audiences(topology):
+        competition = routers.competition(topic.filter, topic.publishers, subscribers)
+        if competition is not None:
+            certainty = competition.certainty if has_several else max(competition.certainty, Certainty.OTHER_ENTRIES)
+            found.append((topic, competition._replace(certainty=certainty)))
+    causes: dict[object, CompetitionCause] = {}
+    for topic, competition in sorted(found, key=lambda pair: pair[1].certainty):
+        for setting in competition.settings:
+            key = setting.rule.name, setting.rule.copies, setting.is_default
+            cause = causes.setdefault(key, CompetitionCause(competition.certainty, competition.is_unset))
+            cause.settings[setting] = None
+            cause.topics[topic.name] = topic
+    return list(causes.values())
 
 
 class Certainty(enum.IntEnum):
@@ -96,28 +117,6 @@ class CompetitionCause:
     is_unset: bool
     settings: dict[Setting, None] = field(default_factory=dict)
     topics: dict[str, Topic] = field(default_factory=dict)
-
-
-def competition_causes(topology: Topology) -> list[CompetitionCause]:
-    """Return the settings that let subscribers compete, the surest first.
-
-    Raise `InputTooLarge` if a filter and the rules have too many wildcards to compare.
-    """
-    routers = Routers(topology)
-    found = []
-    for topic, subscribers, has_several in audiences(topology):
-        competition = routers.competition(topic.filter, topic.publishers, subscribers)
-        if competition is not None:
-            certainty = competition.certainty if has_several else max(competition.certainty, Certainty.OTHER_ENTRIES)
-            found.append((topic, competition._replace(certainty=certainty)))
-    causes: dict[object, CompetitionCause] = {}
-    for topic, competition in sorted(found, key=lambda pair: pair[1].certainty):
-        for setting in competition.settings:
-            key = setting.rule.name, setting.rule.copies, setting.is_default
-            cause = causes.setdefault(key, CompetitionCause(competition.certainty, competition.is_unset))
-            cause.settings[setting] = None
-            cause.topics[topic.name] = topic
-    return list(causes.values())
 
 
 def audiences(topology: Topology) -> Iterator[Audience]:

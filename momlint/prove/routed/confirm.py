@@ -1,4 +1,27 @@
-"""Choose the engine for each query of a routed check, and let a second engine confirm its answer.
+"""Chooses the engine for each query of a routed check, and lets a second engine confirm its answer.
+
+    brokers: [a, b, c]
+    links: [[a, b], [b, c]]
+    topics:
+      orders: {publishers: [a], subscribers: [c]}
+    failures:
+      colours: {normal: [], red: [b--c]}
+
+    >>> ask = QueryRunner()
+    >>> verdict = ask(overlay, query, "whether the messages arrive")  # The graph engine answers at once.
+    >>> [overlay.keys.colour_of(key) for key in verdict.failing.tolist()]  # The message is lost in `red`.
+    [1]
+    >>> ask.settle()  # z3 repeats the query, and agrees.
+    >>> ask.decided_twice, ask.unconfirmed, ask.disagreements
+    (1, [], [])
+
+A rule reports its finding from the first answer. After the last rule, `settle` asks the solver, with three outcomes:
+
+- It also finds exactly colour 1. The answer is confirmed.
+- It reaches a limit. The answer stands, and the report lists it as unconfirmed.
+- It finds anything else. Neither engine wins: the run reports a bug in momlint (MOM902), and proves nothing.
+
+The option ``--engine`` selects the engines:
 
     --engine   answers at once                                 repeats the query in `settle`
     auto       the graph engine                                the solver
@@ -13,13 +36,6 @@ There are four exceptions:
 - A search by cases decides combined failures and failover. `confirm_cases` queues its proofs, also with ``smt``.
 - The solver alone selects the failures that break static routes, if they are too many to list (`losing_failures`).
 
-Suppose that a rule asks whether ``a`` reaches ``c`` in every colour. With ``auto``, `decide` returns the graph engine's
-answer, "not in colour 2", and queues it. The rule reports its finding. After the last rule, `settle` asks the solver:
-
-- It also finds exactly colour 2. The answer is confirmed.
-- It reaches a limit. The answer stands, and the report lists it as unconfirmed.
-- It finds anything else. Neither engine wins: the run reports a bug in momlint (MOM902), and proves nothing.
-
 `decide_routing` may replace a delivery query for both engines. If a destination has no next hops in the overlay,
 because its messages take shortest working paths, the engines only ask whether a path exists.
 
@@ -30,8 +46,6 @@ A query that no engine answers is undecided (MOM901). If its own search would be
 A query is an `EngineRequest`, which knows how to run on each engine and how to compare two answers. Its `subject` names
 it in reports. `Decide` is the request about delivery or connectivity. An `Overlay` holds the links and next hops as
 arrays, and a *pair* is a route.
-
-Run the query of an engine within a time limit, in this process or on a worker.
 """
 
 from __future__ import annotations
@@ -112,20 +126,6 @@ class Disagreement:
     details: str
 
 
-class NamedEngine(Protocol):
-    """An engine with a name that appears in the report."""
-
-    @property
-    def name(self) -> str: ...
-
-
-@dataclass(frozen=True, slots=True)
-class Ctl:
-    """The engine that checks temporal specifications (`momlint.prove.routed.specifications.checking`)."""
-
-    name: str = "ctl"
-
-
 class UndecidedScope(NamedTuple):
     """The `topics` that an undecided query concerns. `advice` replaces the usual help."""
 
@@ -140,13 +140,6 @@ class _PendingCheck(NamedTuple):
     found: Any
     seconds: float
     engine: str
-
-
-class _SecondAnswer(NamedTuple):
-    """The result of a cross-check. `difference` is None if the solver agrees, or else how it differs or gave up."""
-
-    difference: str | QueryUndecided | None
-    engine_use: EngineUse
 
 
 @dataclass(slots=True)
@@ -565,6 +558,27 @@ class QueryRunner:
             engine = WitnessedEngine(witnesses, seconds, rlimit, self.solver, spread)
         engine.budget = self._budget
         return engine
+
+
+class NamedEngine(Protocol):
+    """An engine with a name that appears in the report."""
+
+    @property
+    def name(self) -> str: ...
+
+
+@dataclass(frozen=True, slots=True)
+class Ctl:
+    """The engine that checks temporal specifications (`momlint.prove.routed.specifications.checking`)."""
+
+    name: str = "ctl"
+
+
+class _SecondAnswer(NamedTuple):
+    """The result of a cross-check. `difference` is None if the solver agrees, or else how it differs or gave up."""
+
+    difference: str | QueryUndecided | None
+    engine_use: EngineUse
 
 
 def in_time(

@@ -2,10 +2,10 @@
 
 A context is built in layers, and each reads only the earlier ones:
 
-    class           module     adds
-    SourceMap       places     names and source locations
-    EngineResults   evidence   the deliveries that fail, and their replay
-    SearchContext   this one   the searches for failures, budgets and specifications
+    class           module       adds
+    SourceMap       places       names and source locations
+    EngineResults   deliveries   the deliveries that fail, and their replay
+    SearchContext   this one     the searches for failures, budgets and specifications
 
 The rules add the root causes and the wording in `momlint.rules.routed.context`.
 """
@@ -129,7 +129,7 @@ class SearchContext(EngineResults):
             solver=ask.witness_solver(),
             on_workers=None if ask.spread is None else ask.spread.route_lengths,
         )
-        self.leave_budgets_undecided(search.unfinished)
+        leave_budgets_undecided(ask, self.topology, search.unfinished)
         if names := [self.topology.topics[topic].name for topic in search.incomplete]:
             ask.leave_too_many(phrase("whether-budgets-survive", topics=listed(names)), names)
         return BudgetScope(search)
@@ -149,13 +149,6 @@ class SearchContext(EngineResults):
         is_divided = self.ask.spread is not None and not (self.topology.takeover or self.budget_topics("hops"))
         overlay, _ = build(self.topology, self.needs, failures, routed=() if is_divided else self.model.by_destination)
         return type(self)(self.topology, overlay, self.ask, needs=self.needs)
-
-    def leave_budgets_undecided(self, reasons: Mapping[int, str]) -> None:
-        """Record that the search of some budgets did not finish. `reasons` is keyed by the index of the topic."""
-        if reasons:
-            names = [self.topology.topics[topic].name for topic in sorted(reasons)]
-            subject = phrase("whether-named-budgets-hold", topics=listed(names))
-            self.ask.leave_undecided(subject, reasons[min(reasons)], UndecidedScope(names, MORE_TIME))
 
     def budget_topics(self, *measures: Measure) -> list[str]:
         """Return the names of the topics that have a budget for one of the measures."""
@@ -234,3 +227,11 @@ class SearchContext(EngineResults):
             solver=ask.witness_solver(),
             on_workers=None if ask.spread is None else ask.spread.longest_paths,
         )
+
+
+def leave_budgets_undecided(ask: QueryRunner, topology: Topology, reasons: Mapping[int, str]) -> None:
+    """Record that the search of some budgets did not finish. `reasons` is keyed by the index of the topic."""
+    if reasons:
+        names = [topology.topics[topic].name for topic in sorted(reasons)]
+        subject = phrase("whether-named-budgets-hold", topics=listed(names))
+        ask.leave_undecided(subject, reasons[min(reasons)], UndecidedScope(names, MORE_TIME))

@@ -1,15 +1,9 @@
-"""Query the engines about a topology on demand, and replay their counterexamples.
+"""Asks the engines which required messages do not arrive, and replays their counterexamples.
 
 A *delivery* is a message from a source to a destination in one colour (failure scenario). It is packed into an int64
 *key*, ``(colour * n + dest) * n + source``. The checks mainly read two sets of keys: `EngineResults.broken` (the
 message does not arrive) and `EngineResults.cut` (no path exists). To *replay* a delivery is to follow its next hops
 without an engine, which confirms the result and gives the path for the report.
-
-Find the colours in which messages fail exactly as they do in normal operation, so that one diagnosis serves all.
-
-A wrong route usually applies in nearly every colour, and most failures are far from it. A colour *repeats* normal
-operation for a destination if the same sources fail, their messages meet the same entries and live hops, and the
-shortest paths from the brokers that they visit are intact.
 """
 
 from __future__ import annotations
@@ -478,7 +472,12 @@ class NormalRoutes(NamedTuple):
 
 
 def repeating(overlay: Overlay, failing: NDArray[np.int64], normal: NormalRoutes) -> NDArray[np.bool_]:
-    """Mark the failed deliveries whose colour repeats normal operation. `failing` holds their sorted keys."""
+    """Mark the failed deliveries whose colour repeats normal operation. `failing` holds their sorted keys.
+
+    A wrong route usually applies in nearly every colour, and most failures are far from it. A colour *repeats* normal
+    operation for a destination if the same sources fail, their messages meet the same entries and live hops, and the
+    shortest paths from the brokers that they visit are intact.
+    """
     colour, dest, source = overlay.keys.split(failing)
     # The extra row stands for the destinations to which nothing fails in normal operation.
     row_of = np.full(overlay.n, normal.dests.size)

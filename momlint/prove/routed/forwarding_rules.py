@@ -1,12 +1,7 @@
-"""State as ordered cases how failover, uplinks and ties change the next hops of an overlay, for a solver.
+"""Derives the `ForwardingRules` of a topology, which tell a solver about failover, uplinks and ties.
 
-A message has these variables besides ``src``, ``dest`` and ``colour``:
-
-- ``src_broker`` and ``dest_broker`` serve the two clients after any failover.
-- ``src_hub`` is the next hop of an edge that sends the message, and ``dest_hub`` is the hub of an edge that receives
-  it. Without an edge or a working uplink, they equal the broker.
-
-The message starts at ``src_broker``. Where no case applies, it takes the overlay's next hop towards ``dest_hub``.
+If b takes over the publishers of a in the colour ``red``, then ``src_broker`` gets the case "b, if ``src`` is a and
+``colour`` is ``red``". `momlint.model.routed.forwarding_rules` lists the variables.
 """
 
 from __future__ import annotations

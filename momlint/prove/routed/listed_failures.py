@@ -8,8 +8,6 @@ searches select the ones that matter instead:
   `momlint.solvers.routed.delivery`).
 
 The rules then report the selected failures like any others. A topic that neither search covers stays undecided.
-
-Select the tolerated failures that break ``takeover``. The rules then report them like colours without a name.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Look up the names and source locations of a topology's brokers, routes, topics and colours.
-
-Provide a lazy sequence of topic names for findings that affect many topics.
-"""
+"""Looks up the names and source locations of a topology's brokers, routes, topics and colours."""
 
 from __future__ import annotations
 

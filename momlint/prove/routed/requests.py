@@ -1,11 +1,9 @@
-"""Define one class for each kind of engine request.
+"""Defines one class for each kind of request to an engine, and the interface that distributes requests to workers.
 
-`momlint.prove.routed.confirm.QueryRunner.decide` handles engine choice, distribution, cross-checking and
-statistics for all kinds. A new kind of request needs only a new class here.
+`momlint.prove.routed.confirm.QueryRunner.decide` handles engine choice, distribution, cross-checking and statistics for
+all kinds. A new kind of request needs only a new class here.
 
-Define the interface for distributing queries to workers.
-
-`momlint.run.workers` implements it. The checks depend only on this interface.
+`momlint.run.workers` implements `Distributor`. The searches depend only on that interface.
 """
 
 from __future__ import annotations

@@ -1,16 +1,9 @@
-"""Divide a partial overlay into small ones, for a scan that reads every destination but only the brokers that relay.
-
-A broker *relays* if it is the next hop of a message for another broker.
-
-Find the required broker pairs whose delivery does not follow from another pair's delivery.
-
-The NuSMV export needs a specification only for these pairs. A proved path through a and then b covers the pair (a, b)
-only if a's own messages for b take the same path. Manually written tables need not have that property, so it is
-checked. The reverse direction is never assumed.
-
-Scan blocks of destinations for detours, failed hops and transient loops.
+"""Scans the routing tables for detours, failed hops and transient loops, one block of destinations at a time.
 
 The results are plain numeric arrays, so that worker processes can return them.
+
+A scan reads every destination, but only the brokers that *relay*: those that are the next hop of a message for another
+broker. `subnetworks` therefore divides a partial overlay into small ones.
 """
 
 from __future__ import annotations
@@ -43,6 +36,19 @@ _DESTINATIONS = 256
 #: ``longer`` finds delivering entries for destinations that have a detour. ``dead`` finds entries over failed hops.
 #: ``loops`` finds transient loops (`momlint.prove.routed.graph.transient_loops`, phase ``back``).
 SweepKind: TypeAlias = Literal["longer", "dead", "loops"]
+
+
+def sweep(kind: SweepKind, overlay: Overlay, block: DestinationBlock, network: LinkData) -> SweepResult:
+    """Scan the destinations in `block` for the given kind of fault."""
+    none = np.zeros(0, np.int32)
+    if kind == "longer":
+        return SweepResult(_longer(overlay, block, network), none, none, none)
+    if kind == "dead":
+        return SweepResult(*_dead(overlay, block, network), none, none)
+    loop_entries = loop_entries_in(overlay, block, network)
+    return SweepResult(
+        overlay.keys.in_column(loop_entries.group, loop_entries.loc), none, loop_entries.before, loop_entries.after
+    )
 
 
 class Subnetwork(NamedTuple):
@@ -163,19 +169,6 @@ def undecided_sweep(reason: str) -> SweepResult:
     """Return an empty, undecided result for a block that could not be scanned."""
     none = np.zeros(0, np.int32)
     return SweepResult(np.zeros(0, np.int64), none, none, none, reason)
-
-
-def sweep(kind: SweepKind, overlay: Overlay, block: DestinationBlock, network: LinkData) -> SweepResult:
-    """Scan the destinations in `block` for the given kind of fault."""
-    none = np.zeros(0, np.int32)
-    if kind == "longer":
-        return SweepResult(_longer(overlay, block, network), none, none, none)
-    if kind == "dead":
-        return SweepResult(*_dead(overlay, block, network), none, none)
-    loop_entries = loop_entries_in(overlay, block, network)
-    return SweepResult(
-        overlay.keys.in_column(loop_entries.group, loop_entries.loc), none, loop_entries.before, loop_entries.after
-    )
 
 
 def loops_of(overlay: Overlay, parts: Sequence[SweepResult]) -> MixedLoops:

@@ -1,3 +1,12 @@
+"""Finds the required routes that deliver on momlint's own next hops, but not on other equally short ones.
+
+Suppose that a reaches d through b or c at the same cost, and that a static route at c returns the message to a. momlint
+chooses b, but a router that chooses c makes a loop.
+
+A message that follows only shortest working paths always arrives. A tie can therefore lose it only by leading it to a
+static route, or into a failure while the routes stay fixed.
+"""
+
 from __future__ import annotations
 
 from collections import defaultdict
@@ -18,26 +27,6 @@ if TYPE_CHECKING:
 
     from momlint.model.routed.budgets import Route
     from momlint.model.routed.overlay import Overlay
-
-
-class LosingTie(NamedTuple):
-    """A `lost` path of a route in one colour, and momlint's `own` path. `home` holds its ends before failover.
-
-    If the message loops, the last broker of `lost` occurs twice. `detours` lists the brokers on that path whose static
-    route leaves the shortest paths. The own path reaches `dest`, unless only loops count.
-    """
-
-    colour: int
-    home: tuple[int, int]
-    dest: int
-    lost: tuple[int, ...]
-    own: tuple[int, ...]
-    detours: tuple[int, ...]
-
-    @property
-    def loops(self) -> bool:
-        """Return whether the message returns to a broker."""
-        return self.lost[-1] in self.lost[:-1]
 
 
 class TieSearch:
@@ -123,6 +112,26 @@ class TieSearch:
                     home = publisher.home, subscriber.home
                     yield LosingTie(colour, home, towards.dest, lost, tuple(own.brokers), detours)
                     break
+
+
+class LosingTie(NamedTuple):
+    """A `lost` path of a route in one colour, and momlint's `own` path. `home` holds its ends before failover.
+
+    If the message loops, the last broker of `lost` occurs twice. `detours` lists the brokers on that path whose static
+    route leaves the shortest paths. The own path reaches `dest`, unless only loops count.
+    """
+
+    colour: int
+    home: tuple[int, int]
+    dest: int
+    lost: tuple[int, ...]
+    own: tuple[int, ...]
+    detours: tuple[int, ...]
+
+    @property
+    def loops(self) -> bool:
+        """Return whether the message returns to a broker."""
+        return self.lost[-1] in self.lost[:-1]
 
 
 class LossReplay:

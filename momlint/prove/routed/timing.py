@@ -1,13 +1,11 @@
-"""Give the budget rules the results of a `RouteSearch`, and an overlay in which to replay their examples.
+"""Gives the budget rules the latency and the hops of each budgeted route, and replays the routes that they report.
 
-That overlay has the declared colours under their own numbers, followed by the failures that a finding may show. It has
-next hops only along the paths of those findings.
+Two classes offer these. `BudgetedLatencies` measures the paths of the overlay in every colour. `BudgetScope` takes the
+results of a `RouteSearch`, which needs no next hops. It builds a small overlay in which to replay the examples. That
+has the declared colours under their own numbers, followed by the failures that a finding may show. It has next hops
+only along the paths of those findings.
 
-Measure the routes that have a latency budget.
-
-Compute the latency of each subscription for the budget checks and the availability report.
-
-Here a publisher and a subscriber on the same broker also count as a pair, because they depend on that broker's
+A publisher and a subscriber on the same broker also count as a pair here, because they depend on that broker's
 processing time and availability.
 """
 

@@ -1,7 +1,7 @@
 """Check one block of large recovery tables, so that no process has to expand all their routes.
 
-A *block* is a range of destinations and a range of colours. `momlint.run.workers.recovery_jobs` checks each block and merges
-the reports. A worker reads its own block of Parquet tables. It receives the routes of other tables as arrays.
+A *block* is a range of destinations and a range of colours. `momlint.run.workers.recovery_jobs` checks each block and
+merges the reports. A worker reads its own block of Parquet tables. It receives the routes of other tables as arrays.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.model.topology.resolved import Topology
-    from momlint.prove.interface import Request
+    from momlint.rules.interface import Request
 
 
 def with_checked_blocks(topology: Topology, request: Request) -> Topology:

@@ -1,11 +1,8 @@
-"""MOM602: report messages that take more hops than their topic allows.
+"""Reports the messages that exceed a budget of their topic.
 
-Without a `BudgetScope`, the check runs one query for each distinct ``max_hops``, over the broker pairs of its topics. A
-pair is packed as ``source * n + dest``.
-
-MOM601: report messages whose worst-case latency exceeds their topic's limit.
-
-MOM604: report budgets that hold only because of the way in which momlint breaks a tie between equal paths.
+MOM601   the worst-case latency exceeds ``max_latency_ms``
+MOM602   a message takes more hops than ``max_hops``
+MOM604   a budget holds only because of the way in which momlint breaks a tie between equal paths
 """
 
 from __future__ import annotations
@@ -25,6 +22,7 @@ from momlint.model.routed.arrays import distinct, without
 from momlint.model.routed.queries import RoutingQuery
 from momlint.model.routed.required_routes import placed_ends
 from momlint.model.routed.tables import NEVER, MessagePath
+from momlint.prove.routed.context import leave_budgets_undecided
 from momlint.prove.routed.graph.latency import failed_ends, served_ends
 from momlint.prove.routed.next_hops.routing import measure, walk
 from momlint.prove.routed.timing import LateTopic, Split, fastest_path, latency_of, replayed
@@ -42,10 +40,40 @@ if TYPE_CHECKING:
 _NO_BUDGET: Final = -1
 
 
+def find_latency_budget_exceeded(context: CheckContext) -> Iterator[Draft]:
+    """Yield one finding per exceeded budget of ``max_latency_ms``, with its slowest pair.
+
+    Latency is the sum of ``latency_ms`` over the path's links and ``processing_ms`` over its brokers, including both
+    ends. Clients of a failed broker are measured from their failover target. Other rules report undelivered messages.
+    """
+    latencies, topics = context.latencies, context.topology.topics
+    if latencies is None:
+        return
+    context = context.budgeted
+    normal_budgets = [topic.normal_latency_ms for topic in topics]
+    if any(budget is not None for budget in normal_budgets):
+        for late in latencies.late_topics(normal_budgets, with_failures=False):
+            yield _latency_draft(context, late, is_normal_budget=True)
+    budgets = [topic.max_latency_ms for topic in topics]
+    late_topics = list(latencies.late_topics(budgets, with_failures=True))
+    if not late_topics:
+        return
+    late_normally = {late.topic: late for late in latencies.late_topics(budgets, with_failures=False)}
+    for late in late_topics:
+        if normal_budgets[late.topic] is None:
+            yield _with_normal_operation(context, late, late_normally.get(late.topic))
+        # The tighter budget has already reported a path that is slowest in normal operation.
+        elif not context.without_failure[late.colour]:
+            yield _latency_draft(context, late, is_normal_budget=False)
+
+
 def find_hop_budget_exceeded(context: CheckContext) -> Iterator[Draft]:
     """Yield one finding per topic that exceeds ``max_hops``, with the first longest path across all colours.
 
     Clients of a failed broker are measured from their failover target. Other rules report undelivered messages.
+
+    Without a `BudgetScope`, the check runs one query for each distinct ``max_hops``, over the broker pairs of its
+    topics. A pair is packed as ``source * n + dest``.
     """
     if not context.is_whole("brokers", "links", "routing.tables"):
         return
@@ -77,6 +105,27 @@ def find_hop_budget_exceeded(context: CheckContext) -> Iterator[Draft]:
         exceeded.update(_by_topic(context, late, needs.topic[with_bound], needs.pair[with_bound]))
     for index in sorted(exceeded):
         yield _hop_draft(context, index, *exceeded[index])
+
+
+def find_tie_exceeds_budget(context: CheckContext) -> Iterator[Draft]:
+    """Yield one finding for each budget that an equally short path exceeds, with the longest such path."""
+    paths = context.longest_paths
+    if paths is None:
+        return
+    leave_budgets_undecided(context.ask, context.topology, paths.found.unfinished)
+    context = context.budgeted
+    for budget, longest in sorted(paths.found.worst.items(), key=lambda item: item[0][:2]):
+        if longest.length <= longest.limit or not longest.arcs:
+            continue
+        taken = walk(context.overlay, longest.colour, longest.source, longest.arcs[-1].head)
+        if budget.measure == "latency":
+            length = latency_of(context.topology, context.overlay, longest.colour, taken).total / paths.model.unit
+            is_exceeded = length > longest.limit
+        else:
+            is_exceeded = len(taken.brokers) - 1 > longest.limit
+        # MOM601 and MOM602 report the path that momlint itself chooses.
+        if taken.end != "arrived" or not is_exceeded:
+            yield _tie_draft(context, paths.model, budget, longest, taken)
 
 
 class _LongPath(NamedTuple):
@@ -234,33 +283,6 @@ def _hop_draft(context: CheckContext, index: int, worst: _LongPath, affected: Af
     )
 
 
-def find_latency_budget_exceeded(context: CheckContext) -> Iterator[Draft]:
-    """Yield one finding per exceeded budget of ``max_latency_ms``, with its slowest pair.
-
-    Latency is the sum of ``latency_ms`` over the path's links and ``processing_ms`` over its brokers, including both
-    ends. Clients of a failed broker are measured from their failover target. Other rules report undelivered messages.
-    """
-    latencies, topics = context.latencies, context.topology.topics
-    if latencies is None:
-        return
-    context = context.budgeted
-    normal_budgets = [topic.normal_latency_ms for topic in topics]
-    if any(budget is not None for budget in normal_budgets):
-        for late in latencies.late_topics(normal_budgets, with_failures=False):
-            yield _latency_draft(context, late, is_normal_budget=True)
-    budgets = [topic.max_latency_ms for topic in topics]
-    late_topics = list(latencies.late_topics(budgets, with_failures=True))
-    if not late_topics:
-        return
-    late_normally = {late.topic: late for late in latencies.late_topics(budgets, with_failures=False)}
-    for late in late_topics:
-        if normal_budgets[late.topic] is None:
-            yield _with_normal_operation(context, late, late_normally.get(late.topic))
-        # The tighter budget has already reported a path that is slowest in normal operation.
-        elif not context.without_failure[late.colour]:
-            yield _latency_draft(context, late, is_normal_budget=False)
-
-
 def _with_normal_operation(context: CheckContext, worst: LateTopic, normal: LateTopic | None) -> Draft:
     """Return the finding for a topic. Show its path in `normal` operation if that is late too.
 
@@ -330,27 +352,6 @@ def _latency_advice(context: CheckContext, late: LateTopic, ends: tuple[int, int
     if topology.routes_by_latency:
         return f"{faster}, but routing ignores `processing_ms`: route by `cost`, or allow more time"
     return f"{faster}, but routing follows `cost`: lower the cost of its links, or set `routing: {{metric: latency}}`"
-
-
-def find_tie_exceeds_budget(context: CheckContext) -> Iterator[Draft]:
-    """Yield one finding for each budget that an equally short path exceeds, with the longest such path."""
-    paths = context.longest_paths
-    if paths is None:
-        return
-    context.leave_budgets_undecided(paths.found.unfinished)
-    context = context.budgeted
-    for budget, longest in sorted(paths.found.worst.items(), key=lambda item: item[0][:2]):
-        if longest.length <= longest.limit or not longest.arcs:
-            continue
-        taken = walk(context.overlay, longest.colour, longest.source, longest.arcs[-1].head)
-        if budget.measure == "latency":
-            length = latency_of(context.topology, context.overlay, longest.colour, taken).total / paths.model.unit
-            is_exceeded = length > longest.limit
-        else:
-            is_exceeded = len(taken.brokers) - 1 > longest.limit
-        # MOM601 and MOM602 report the path that momlint itself chooses.
-        if taken.end != "arrived" or not is_exceeded:
-            yield _tie_draft(context, paths.model, budget, longest, taken)
 
 
 def _tie_draft(

@@ -1,7 +1,7 @@
-"""Provide the context that checks receive: a topology, its engine results and the derived analyses.
+"""Provides the context that each rule about a routed topology receives.
 
-Each layer depends only on earlier ones: source locations, engine results, root causes and failure impact, then recovery
-table analysis.
+`CheckContext` has all searches of `momlint.prove.routed.context.SearchContext`. It adds the root causes of failed
+deliveries, and the related locations that several findings show.
 """
 
 from __future__ import annotations

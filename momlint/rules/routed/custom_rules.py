@@ -1,32 +1,12 @@
-"""Evaluate custom rules (policies) on routed topologies.
+"""Reports the violations of custom rules (policies) in a routed topology.
 
-`find_violations` below selects one module for each check type. Start with `selection`, which finds the routes that a policy
-covers, and `deriving`, which restricts a topology to them. Then read `hops_within`, the shortest check.
+    check          function                      requires
+    hops-within    `find_too_many_hops`          a hop limit, in every colour and tolerated failure
+    stays-within   `find_escapes`                that the messages of some topics reach only allowed brokers
+    survives       `find_untolerated_failures`   delivery despite a number of link, broker and group failures
 
-Check ``hops-within`` policies, which limit hop counts in every failure scenario and tolerated failure.
-
-The check gives each selected topic the policy's limit as its ``max_hops``. It then runs the built-in rules about that
-budget (MOM602, MOM604 and MOM308), and rewords their findings.
-
-Check ``stays-within`` policies, which restrict topics to a set of allowed brokers.
-
-The check runs a delivery query on an overlay in which disallowed brokers drop all messages. It then follows each
-undelivered message to see whether it reached a disallowed broker. `alternatives` adds the other uplinks and ties.
-
-Check ``survives`` policies, which require delivery despite a number of link, broker and group failures.
-
-The policy's topics form one more service level, with the policy's numbers as its ``tolerate`` (``promise``). The check
-builds the *restricted* context of that level. It then reuses the built-in rules about failures, ties and uplinks, and
-rewords their findings.
-
-Find the paths that break a custom rule and that the overlay lacks: over another uplink, or after another tie.
-
-Restrict a topology to the topics and fault-tolerance requirement of a custom rule.
-
-Select the routes that a custom rule covers: those of every message that one of its entries matches.
-
-Other entries may list the publisher and the subscriber. If a rule selects ``patients/#``, it also covers the routes to
-the subscribers of ``patients/north``. Each further set of routes becomes a topic with the name of the selected entry.
+`chosen` selects the routes that a rule covers, and `derive_context` restricts the topology to them. Each check then
+reuses built-in rules or queries, and rewords their findings. ``hops-within`` is the shortest example.
 """
 
 from __future__ import annotations
@@ -82,18 +62,12 @@ def find_violations(policy: CustomRule, context: CheckContext) -> Iterator[Draft
             yield replace(draft, affected=replace(draft.affected, topics=tuple(dict.fromkeys(draft.affected.topics))))
 
 
-def _violations(policy: CustomRule, context: CheckContext) -> Iterator[Draft]:
-    match policy.check:
-        case "stays-within":
-            return find_escapes(policy, context)
-        case "survives":
-            return find_untolerated_failures(policy, context)
-        case "hops-within":
-            return find_too_many_hops(policy, context)
-
-
 def find_too_many_hops(policy: CustomRule, context: CheckContext) -> Iterator[Draft]:
-    """Yield one finding per topic over the hop limit, with its longest path. Without topics, check all pairs."""
+    """Yield one finding per topic over the hop limit, with its longest path. Without topics, check all pairs.
+
+    The check gives each selected topic the policy's limit as its ``max_hops``. It then runs the built-in rules about
+    that budget (MOM602, MOM604 and MOM308), and rewords their findings.
+    """
     topics = chosen(policy, context)
     if topics is None:
         return
@@ -110,12 +84,96 @@ def find_too_many_hops(policy: CustomRule, context: CheckContext) -> Iterator[Dr
         yield _reworded(policy, context, name, drafts)
 
 
+def find_escapes(policy: CustomRule, context: CheckContext) -> Iterator[Draft]:
+    """Yield one finding per disallowed broker that messages reach, located at the first affected topic.
+
+    A publisher or subscriber on that broker is a violation. So is the first disallowed broker on any path, delivered or
+    not, in any colour or tolerated failure. Clients of a failed broker are checked at their failover target.
+
+    The check runs a delivery query on an overlay in which disallowed brokers drop all messages. It then follows each
+    undelivered message to see whether it reached a disallowed broker. `other_paths` adds the other uplinks and ties.
+    """
+    if not context.is_whole("brokers", "links", "routing.tables"):
+        return
+    topics = chosen(policy, context)
+    if topics is None:
+        return
+    brokers = context.topology.brokers
+    outside = np.array([not policy.brokers.fits(broker.id, broker.tags, broker.site) for broker in brokers], np.bool_)
+    if not outside.any():
+        return
+    restricted = derive_context(policy, context, topics, walks=True)
+    clients_outside = _clients(restricted, outside)
+    arrivals = _Arrivals.joined(_without_failover(policy, restricted, outside), _after_failover(restricted, outside))
+    reported = {*clients_outside, *arrivals.broker.tolist()}
+    paths_to = _other_paths_by_broker(restricted, outside)
+    for broker in sorted(reported):
+        draft = _escape_draft(policy, restricted, broker, clients_outside.get(broker), arrivals.of(broker))
+        assert draft.affected is not None
+        names = (*draft.affected.topics, *_topics_on(paths_to.get(broker, ())))
+        yield replace(draft, affected=replace(draft.affected, topics=names))
+    for broker in sorted(paths_to.keys() - reported):
+        path = min(paths_to[broker], key=lambda path: (path.needs_tie, path.colour))
+        draft = replace(
+            _reaching_draft(policy, restricted, broker, path.topic or None, path.witness(restricted)),
+            label=_path_label(path, "leaves the allowed brokers", restricted),
+            affected=Affected(_topics_on(paths_to[broker])),
+        )
+        yield _with_tie(policy, draft, needs_tie=path.needs_tie)
+
+
+def find_untolerated_failures(policy: CustomRule, context: CheckContext) -> Iterator[Draft]:
+    """Report disconnecting failures, static routes that fail, failures without a colour, and lost messages.
+
+    A topic that several failures disconnect is reported once, with the first of the smallest failures.
+
+    The policy's topics form one more service level, with the policy's numbers as its ``tolerate`` (``promise``). The
+    check builds the *restricted* context of that level. It then reuses the built-in rules about failures, ties and
+    uplinks, and rewords their findings.
+    """
+    sections = ("brokers", "links", "groups") if policy.groups_fail else ("brokers", "links")
+    if not context.is_whole(*sections):
+        return
+    topics = chosen(policy, context)
+    if topics is None:
+        return
+    tolerate = counted_tolerate(context.topology, policy.links_fail, policy.brokers_fail, policy.groups_fail)
+    restricted = derive_context(policy, context, topics, promise=tolerate)
+    if not restricted.cutting.input_complete:
+        return
+    requirement = describe_tolerance(tolerate)
+    yield from _disconnections(policy, restricted, tolerate, requirement)
+    for draft in failures.static_route_failures(restricted, tolerate, beyond_promise=False):
+        yield _at_first_topic(policy, restricted, draft, requirement)
+    if restricted.topology.recovery_rows is not None or restricted.topology.recovery_file is not None:
+        yield from _missing_scenarios(policy, restricted, requirement)
+    yield from _lost_messages(policy, restricted, tolerate, requirement)
+    covered = _with_covered_colours(restricted, tolerate)
+    yield from _lost_after_failover(policy, covered, requirement)
+    drafts = list(routes.find_tie_loses_message(covered))
+    if covered.needs_each_uplink and covered.is_whole("routing.tables", "failures.takeover"):
+        drafts += UplinkFindings(covered, covered.model).losses()
+    for draft in drafts:
+        is_tie = draft.warned or draft.code == "MOM307"
+        yield _with_tie(policy, _at_first_topic(policy, covered, draft, requirement), needs_tie=is_tie)
+
+
+def _violations(policy: CustomRule, context: CheckContext) -> Iterator[Draft]:
+    match policy.check:
+        case "stays-within":
+            return find_escapes(policy, context)
+        case "survives":
+            return find_untolerated_failures(policy, context)
+        case "hops-within":
+            return find_too_many_hops(policy, context)
+
+
 def _exceeded_budgets(policy: CustomRule, restricted: CheckContext) -> list[Draft]:
     """Run the built-in rules, and return their findings. What they leave undecided is recorded for the policy."""
     undecided = restricted.ask.undecided
     earlier = len(undecided)
     drafts = [*budgets.find_hop_budget_exceeded(restricted), *budgets.find_tie_exceeds_budget(restricted)]
-    if find_unsafe_uplink.has_uplink_rule(restricted):
+    if find_unsafe_uplink.checks_uplinks(restricted):
         drafts += UplinkFindings(restricted, restricted.model).overruns()
     undecided[earlier:] = dict.fromkeys((_subject(policy), reason) for _, reason in undecided[earlier:])
     return drafts
@@ -187,41 +245,6 @@ def _between_sites(topology: Topology, topic: Topic) -> Iterator[Topic]:
     for site, publishers in publishers_at.items():
         if subscribers := [broker for broker in topic.subscribers if site is None or site_of(broker) != site]:
             yield with_ends(topic, publishers, subscribers)
-
-
-def find_escapes(policy: CustomRule, context: CheckContext) -> Iterator[Draft]:
-    """Yield one finding per disallowed broker that messages reach, located at the first affected topic.
-
-    A publisher or subscriber on that broker is a violation. So is the first disallowed broker on any path, delivered or
-    not, in any colour or tolerated failure. Clients of a failed broker are checked at their failover target.
-    """
-    if not context.is_whole("brokers", "links", "routing.tables"):
-        return
-    topics = chosen(policy, context)
-    if topics is None:
-        return
-    brokers = context.topology.brokers
-    outside = np.array([not policy.brokers.fits(broker.id, broker.tags, broker.site) for broker in brokers], np.bool_)
-    if not outside.any():
-        return
-    restricted = derive_context(policy, context, topics, walks=True)
-    clients_outside = _clients(restricted, outside)
-    arrivals = _Arrivals.joined(_without_failover(policy, restricted, outside), _after_failover(restricted, outside))
-    reported = {*clients_outside, *arrivals.broker.tolist()}
-    paths_to = _other_paths_by_broker(restricted, outside)
-    for broker in sorted(reported):
-        draft = _escape_draft(policy, restricted, broker, clients_outside.get(broker), arrivals.of(broker))
-        assert draft.affected is not None
-        names = (*draft.affected.topics, *_topics_on(paths_to.get(broker, ())))
-        yield replace(draft, affected=replace(draft.affected, topics=names))
-    for broker in sorted(paths_to.keys() - reported):
-        path = min(paths_to[broker], key=lambda path: (path.needs_tie, path.colour))
-        draft = replace(
-            _reaching_draft(policy, restricted, broker, path.topic or None, path.witness(restricted)),
-            label=_path_label(path, "leaves the allowed brokers", restricted),
-            affected=Affected(_topics_on(paths_to[broker])),
-        )
-        yield _with_tie(policy, draft, needs_tie=path.needs_tie)
 
 
 def _other_paths_by_broker(restricted: CheckContext, outside: NDArray[np.bool_]) -> dict[int, list[OtherPath]]:
@@ -461,38 +484,6 @@ def _reaching_draft(
         witness=witness,
         related=[declared, *restricted.colour_defined(witness)],
     )
-
-
-def find_untolerated_failures(policy: CustomRule, context: CheckContext) -> Iterator[Draft]:
-    """Report disconnecting failures, static routes that fail, failures without a colour, and lost messages.
-
-    A topic that several failures disconnect is reported once, with the first of the smallest failures.
-    """
-    sections = ("brokers", "links", "groups") if policy.groups_fail else ("brokers", "links")
-    if not context.is_whole(*sections):
-        return
-    topics = chosen(policy, context)
-    if topics is None:
-        return
-    tolerate = counted_tolerate(context.topology, policy.links_fail, policy.brokers_fail, policy.groups_fail)
-    restricted = derive_context(policy, context, topics, promise=tolerate)
-    if not restricted.cutting.input_complete:
-        return
-    requirement = describe_tolerance(tolerate)
-    yield from _disconnections(policy, restricted, tolerate, requirement)
-    for draft in failures.static_route_failures(restricted, tolerate, beyond_promise=False):
-        yield _at_first_topic(policy, restricted, draft, requirement)
-    if restricted.topology.recovery_rows is not None or restricted.topology.recovery_file is not None:
-        yield from _missing_scenarios(policy, restricted, requirement)
-    yield from _lost_messages(policy, restricted, tolerate, requirement)
-    covered = _with_covered_colours(restricted, tolerate)
-    yield from _lost_after_failover(policy, covered, requirement)
-    drafts = list(routes.find_tie_loses_message(covered))
-    if covered.needs_each_uplink and covered.is_whole("routing.tables", "failures.takeover"):
-        drafts += UplinkFindings(covered, covered.model).losses()
-    for draft in drafts:
-        is_tie = draft.warned or draft.code == "MOM307"
-        yield _with_tie(policy, _at_first_topic(policy, covered, draft, requirement), needs_tie=is_tie)
 
 
 def _missing_scenarios(policy: CustomRule, restricted: CheckContext, requirement: str) -> Iterator[Draft]:

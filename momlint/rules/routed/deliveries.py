@@ -1,12 +1,24 @@
-"""MOM303: report messages that are dropped before they reach their destination.
+"""Reports the required messages that do not reach their subscribers.
 
-MOM309: report the topics with several subscribers, if a router gives each message to only one of them.
+    brokers: [a, b, c]
+    links: [[a, b], [b, c]]
+    routing:
+      tables: {b: {a: [c]}}
+    topics:
+      orders: {publishers: [a], subscribers: [c]}
 
-MOM302: report forwarding loops that affect a topic.
+    >>> (draft,) = find_forwarding_loop(context)  # b sends the messages for c back to a.
+    >>> draft.code, draft.witness.walk
+    ('MOM302', ('a', 'b', 'a'))
 
-MOM304: report routes whose next hop is not linked to the broker.
+The engines find the failed deliveries, and ``context.causes`` groups them by the route at fault. Each rule here words
+one kind of cause:
 
-MOM301: report subscribers that no chain of links connects to a publisher.
+    MOM301   no chain of links connects a subscriber to a publisher
+    MOM302   the messages of a topic loop
+    MOM303   a broker drops a message before it reaches its destination
+    MOM304   the next hop of a route is not linked to its broker
+    MOM309   a topic has several subscribers, but a router gives each message to only one of them
 """
 
 from __future__ import annotations
@@ -54,6 +66,60 @@ if TYPE_CHECKING:
 RELATED_ROWS = 20
 
 
+def find_unreachable_subscriber(context: CheckContext) -> Iterator[Draft]:
+    """Yield one finding per strongly connected component that lacks a required path to or from another."""
+    if not context.is_whole("brokers", "links"):
+        return
+    if not len(context.cut_without_failure):
+        return
+    keys_of = context.overlay.keys
+    component_of = _strong_parts(context.overlay)
+    # Blame the smaller component (the later one in a tie), so that each component has at most one finding.
+    size = Counter(component_of)
+    groups: defaultdict[int, list[int]] = defaultdict(list)
+    for key in context.cut_without_failure.tolist():
+        _, dest, source = keys_of.split(key)
+        ends = component_of[source], component_of[dest]
+        blamed = min(ends, key=lambda component: (size[component], -component))
+        groups[blamed].append(key)
+    for members in groups.values():
+        keys = np.array(members, dtype=np.int64)
+        yield replace(_unreachable_draft(context, keys), without=partial(_unreported_pairs, context, keys))
+
+
+def find_forwarding_loop(context: CheckContext) -> Iterator[Draft]:
+    """Yield one finding per looping route, located at the route that moves the message no closer."""
+    reported: set[int] = set()
+    for cause in context.causes.needed:
+        if cause.kind != "loop":
+            continue
+        route = FaultyRoute(context, cause, "loop")
+        reported.update((route.row, *(other for entry in cause.entries for _, other in entry.rivals)))
+        closing = route.walk.rows[-1]
+        related = []
+        if closing != route.row and context.has_row(closing):
+            related.append(
+                RelatedDraft(
+                    context.row_place(closing), (f"this route sends the message back to `{route.witness.walk[-1]}`")
+                )
+            )
+        related += [
+            RelatedDraft(context.row_place(other), f"`{context.name(at)}` moves the message no closer either")
+            for at, other in cause.entries[0].rivals
+            if context.has_row(other) and other not in {route.row, closing}
+        ]
+        at, to, names = route.at, route.to, route.names
+        if at == to:
+            message, label = phrase("route-to-self", broker=at, names=listed(names)), OWN_NEXT_HOP
+        else:
+            message = phrase("forwarding-loop", broker=at, names=listed(names), to=to, count=len(names))
+            label = no_nearer(to, names)
+        yield route.draft("MOM302", message, label, nearer_hop(at, names), related)
+    if context.checks_only_loops and context.has_rows:
+        for row, keys in _other_loops(context, reported).items():
+            yield _other_loop(context, row, keys)
+
+
 def find_black_hole(context: CheckContext) -> Iterator[Draft]:
     """Yield one finding per incorrect route, and one per hop or broker with missing routes.
 
@@ -75,6 +141,23 @@ def find_black_hole(context: CheckContext) -> Iterator[Draft]:
         elif cause.kind == "missing" and input_complete:
             draft = _missing_routes(context, cause, _parts(context, cause))
             yield replace(draft, without=partial(_unreported_entries, context, cause)) if recovery else draft
+
+
+def find_next_hop_not_neighbour(context: CheckContext) -> Iterator[Draft]:
+    """Yield one finding per missing link, or per broker that lacks all its links, even if no topic is affected."""
+    if not context.is_whole("brokers", "links"):
+        return
+    for cause in context.causes.needed:
+        if cause.kind == "not-neighbour":
+            yield _not_neighbour_draft(context, cause)
+
+
+def find_competing_subscribers(context: CheckContext) -> Iterator[Draft]:
+    """Yield one finding for the rules with each such distribution, and one for the topics that have no rule."""
+    if context.topology.distributions and context.is_whole("brokers", "links"):
+        from momlint.rules.routed.competition import competition_drafts
+
+        yield from competition_drafts(context.topology)
 
 
 def _wrong_route(context: CheckContext, cause: RoutingCause) -> Draft:
@@ -209,47 +292,6 @@ def _missing_routes(context: CheckContext, cause: RoutingCause, parts: Iterable[
     )
 
 
-def find_competing_subscribers(context: CheckContext) -> Iterator[Draft]:
-    """Yield one finding for the rules with each such distribution, and one for the topics that have no rule."""
-    if context.topology.distributions and context.is_whole("brokers", "links"):
-        from momlint.rules.routed.competition import competition_drafts
-
-        yield from competition_drafts(context.topology)
-
-
-def find_forwarding_loop(context: CheckContext) -> Iterator[Draft]:
-    """Yield one finding per looping route, located at the route that moves the message no closer."""
-    reported: set[int] = set()
-    for cause in context.causes.needed:
-        if cause.kind != "loop":
-            continue
-        route = FaultyRoute(context, cause, "loop")
-        reported.update((route.row, *(other for entry in cause.entries for _, other in entry.rivals)))
-        closing = route.walk.rows[-1]
-        related = []
-        if closing != route.row and context.has_row(closing):
-            related.append(
-                RelatedDraft(
-                    context.row_place(closing), (f"this route sends the message back to `{route.witness.walk[-1]}`")
-                )
-            )
-        related += [
-            RelatedDraft(context.row_place(other), f"`{context.name(at)}` moves the message no closer either")
-            for at, other in cause.entries[0].rivals
-            if context.has_row(other) and other not in {route.row, closing}
-        ]
-        at, to, names = route.at, route.to, route.names
-        if at == to:
-            message, label = phrase("route-to-self", broker=at, names=listed(names)), OWN_NEXT_HOP
-        else:
-            message = phrase("forwarding-loop", broker=at, names=listed(names), to=to, count=len(names))
-            label = no_nearer(to, names)
-        yield route.draft("MOM302", message, label, nearer_hop(at, names), related)
-    if context.checks_only_loops and context.has_rows:
-        for row, keys in _other_loops(context, reported).items():
-            yield _other_loop(context, row, keys)
-
-
 def _other_loops(context: CheckContext, reported: set[int]) -> dict[int, list[int]]:
     """Group the looping deliveries that have no path, or whose brokers keep their next hops, by a route of the cycle.
 
@@ -291,15 +333,6 @@ def _other_loop(context: CheckContext, row: int, keys: list[int]) -> Draft:
         about=[frozenset([subjects.row(row)])],
         related=context.colour_defined(witness),
     )
-
-
-def find_next_hop_not_neighbour(context: CheckContext) -> Iterator[Draft]:
-    """Yield one finding per missing link, or per broker that lacks all its links, even if no topic is affected."""
-    if not context.is_whole("brokers", "links"):
-        return
-    for cause in context.causes.needed:
-        if cause.kind == "not-neighbour":
-            yield _not_neighbour_draft(context, cause)
 
 
 def _lost_at(context: CheckContext, location: int, via: int) -> NDArray[np.int64]:
@@ -365,27 +398,6 @@ def _not_neighbour_draft(context: CheckContext, cause: RoutingCause) -> Draft:
         about=rows_of(context, cause),
         related=related,
     )
-
-
-def find_unreachable_subscriber(context: CheckContext) -> Iterator[Draft]:
-    """Yield one finding per strongly connected component that lacks a required path to or from another."""
-    if not context.is_whole("brokers", "links"):
-        return
-    if not len(context.cut_without_failure):
-        return
-    keys_of = context.overlay.keys
-    component_of = _strong_parts(context.overlay)
-    # Blame the smaller component (the later one in a tie), so that each component has at most one finding.
-    size = Counter(component_of)
-    groups: defaultdict[int, list[int]] = defaultdict(list)
-    for key in context.cut_without_failure.tolist():
-        _, dest, source = keys_of.split(key)
-        ends = component_of[source], component_of[dest]
-        blamed = min(ends, key=lambda component: (size[component], -component))
-        groups[blamed].append(key)
-    for members in groups.values():
-        keys = np.array(members, dtype=np.int64)
-        yield replace(_unreachable_draft(context, keys), without=partial(_unreported_pairs, context, keys))
 
 
 def _unreported_pairs(

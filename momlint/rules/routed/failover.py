@@ -1,8 +1,7 @@
-"""MOM409: report clients that have no working failover target.
+"""Reports the faults of ``failures.takeover``, which maps a broker to its failover targets, and of ``unprotected``.
 
-``failures.takeover`` maps a broker to its failover targets.
-
-MOM205: report the items of ``failures.unprotected`` that exempt no route.
+MOM409   some clients have no working failover target
+MOM205   an item of ``failures.unprotected`` exempts no route
 """
 
 from __future__ import annotations
@@ -52,6 +51,19 @@ def find_bad_takeover(context: CheckContext) -> Iterator[Draft]:
         yield from _fails_with_targets(context)
         yield from _without_target(context)
     yield from _unreachable_after_failover(context)
+
+
+def idle_entries(levels: Sequence[CheckContext], whole: CheckContext) -> Iterator[Draft]:
+    """Yield a finding for each item that no service level needs."""
+    exempting = [level for level in levels if level.topology.unprotected]
+    if not exempting:
+        yield from _all_entries(whole.topology)
+        return
+    first, *others = exempting
+    idle_elsewhere = [{draft.place for draft in _idle_in(level)} for level in others]
+    for draft in _idle_in(first):
+        if all(draft.place in places for places in idle_elsewhere):
+            yield draft
 
 
 def _lost_with_zone(topology: Topology) -> Iterator[Draft]:
@@ -327,19 +339,6 @@ def _last_row(context: CheckContext, path: MessagePath) -> list[RelatedDraft]:
             place: Place = context.row_place(row)
             return [RelatedDraft(place, "the last route on its path")]
     return []
-
-
-def idle_entries(levels: Sequence[CheckContext], whole: CheckContext) -> Iterator[Draft]:
-    """Yield a finding for each item that no service level needs."""
-    exempting = [level for level in levels if level.topology.unprotected]
-    if not exempting:
-        yield from _all_entries(whole.topology)
-        return
-    first, *others = exempting
-    idle_elsewhere = [{draft.place for draft in _idle_in(level)} for level in others]
-    for draft in _idle_in(first):
-        if all(draft.place in places for places in idle_elsewhere):
-            yield draft
 
 
 def _all_entries(topology: Topology) -> Iterator[Draft]:

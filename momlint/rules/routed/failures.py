@@ -1,18 +1,12 @@
-"""MOM510: report a tolerated failure that cuts a route with an unprotected end, and does not cut that end off.
+"""Reports the failures of links, brokers and shared-risk groups that break a required route.
 
-`momlint.prove.exemptions` states the rule. The searches of MOM502 and MOM409 find the cuts.
+    MOM501   an element is a single point of failure
+    MOM502   a failure within ``tolerate`` disconnects a required pair, or breaks its static route
+    MOM503   a failure scenario leaves no required route to check
+    MOM506   a failure scenario leaves no path between a working publisher and a working subscriber
+    MOM510   a tolerated failure cuts a route with an unprotected end, and does not cut that end off
 
-MOM503: report failure scenarios that leave no required route to check.
-
-MOM502: report failures within `tolerate` that disconnect a required broker pair or break its static route.
-
-A failure is a tuple of element ids. ``context.cutting`` is the `FailureImpact`, which computes the pairs that a failure
-disconnects. A bool[P] mask has one value for each required pair. An argument named ``promise`` is the ``tolerate``
-requirement.
-
-MOM506: report failure scenarios that leave no path between a working publisher and a working subscriber.
-
-MOM501: report each link, broker or shared-risk group that is a single point of failure.
+`momlint.prove.routed.tolerance` searches for these failures, and defines the terms.
 """
 
 from __future__ import annotations
@@ -67,31 +61,56 @@ _HELP = {
 }
 
 
-def find_cut_beyond_uplink(context: CheckContext) -> Iterator[Draft]:
-    """Yield one finding for all such failures. It shows the first that cuts no protected route."""
-    topology, cutting = context.topology, context.cutting
-    tolerate = topology.tolerate
-    if tolerate is None or not tolerate.unprotected or not cutting.input_complete:
+def find_single_point_of_failure(context: CheckContext) -> Iterator[Draft]:
+    """Yield one finding per single point of failure. A group counts only if it disconnects more than its members.
+
+    ``context.cutting`` is the `FailureImpact`. Its `survey` lists the elements whose failure alone disconnects a
+    required pair.
+    """
+    cutting = context.cutting
+    if not cutting.input_complete:
         return
-    if not context.is_whole("failures.tolerate", "groups"):
+    for cut in cutting.survey:
+        kind = cutting.elements.kind(cut.element)
+        failed = (cut.element,)
+        if kind == "group":
+            pairs = cutting.beyond_members(cut.element, cutting.cutting)
+            if not pairs.any():
+                continue
+            witness, affected = cutting.shown(failed, pairs)
+        else:
+            witness, affected = cutting.shown_alone(cut)
+        yield Draft(
+            "MOM501",
+            cutting.place(cut.element),
+            phrase(
+                "single-point-of-failure",
+                failed=cutting.words(failed),
+                source=witness.source,
+                destination=witness.destination,
+            ),
+            label="single point of failure",
+            help=_HELP[kind],
+            data={"kind": kind, "element": cutting.name(cut.element)},
+            witness=witness,
+            affected=affected,
+            about=[frozenset({("element", cut.element)})],
+        )
+
+
+def find_failure_not_tolerated(context: CheckContext) -> Iterator[Draft]:
+    """Report disconnecting single failures, the smallest disconnecting combination, and static routes that fail."""
+    if not context.cutting.input_complete:
         return
-    cuts = [*cuts_at_home(context, tolerate)]
-    if topology.takeover:
-        cuts += cuts_after_failover(context, context.causes.after_failover)
-    if not cuts:
-        return
-    failed, routes = next((cut for cut in cuts if not cutting.pairs(cut.failed).any()), cuts[0])
-    names = [cutting.name(element) for element in failed]
-    servers = replayed_servers(context, failed, int(routes[0]))
-    draft = core_cut(topology, cutting.place(failed[0]), cutting.words(failed), names, servers)
-    all_routes = distinct(np.concatenate([cut.routes for cut in cuts]))
-    others = f"; {counted(len(cuts) - 1, 'more failure cuts', 'more failures cut')} such routes" if cuts[1:] else ""
-    yield replace(
-        draft,
-        label=draft.label + others,
-        affected=context.of_pairs(all_routes),
-        about=[frozenset({("element", failed[0])})] if len(failed) == 1 and cutting.pairs(failed).any() else (),
-    )
+    tolerate = context.topology.tolerate
+    if tolerate is not None:
+        sections = ("failures.tolerate", "groups") if tolerate.groups else ("failures.tolerate",)
+        if not context.is_whole(*sections):
+            tolerate = None
+    if tolerate is not None:
+        yield from _single_failures(context, tolerate)
+        yield from _combined_failures(context, tolerate)
+    yield from static_route_failures(context, tolerate)
 
 
 def find_empty_scenario(context: CheckContext) -> Iterator[Draft]:
@@ -132,19 +151,52 @@ def find_empty_scenario(context: CheckContext) -> Iterator[Draft]:
             yield empty_colour(colour, context.names(stranded))
 
 
-def find_failure_not_tolerated(context: CheckContext) -> Iterator[Draft]:
-    """Report disconnecting single failures, the smallest disconnecting combination, and static routes that fail."""
-    if not context.cutting.input_complete:
+def find_scenario_cuts_off_broker(context: CheckContext) -> Iterator[Draft]:
+    """Yield one finding for each such colour, unless ``plan`` has added it.
+
+    MOM502 reports a colour that ``tolerate`` covers, and MOM301 a route that has no path in normal operation.
+    """
+    if not context.topology.colours_declared or not context.is_whole("brokers", "links", "groups", "failures.tolerate"):
         return
-    tolerate = context.topology.tolerate
-    if tolerate is not None:
-        sections = ("failures.tolerate", "groups") if tolerate.groups else ("failures.tolerate",)
-        if not context.is_whole(*sections):
-            tolerate = None
-    if tolerate is not None:
-        yield from _single_failures(context, tolerate)
-        yield from _combined_failures(context, tolerate)
-    yield from static_route_failures(context, tolerate)
+    if not len(context.cut):
+        return
+    colour_of = context.overlay.keys.colour_of(context.cut)
+    never_connected = context.pairs_of(context.cut_without_failure)
+    planned = context.topology.planned.scenarios if context.topology.planned else frozenset()
+    for colour in sorted(set(colour_of.tolist()).intersection(context.exemptions.colours.tolist())):
+        pairs = without(context.pairs_of(context.cut[colour_of == colour]), never_connected)
+        if len(pairs) and context.colour_name(colour) not in planned:
+            yield cut_colour(context.topology.colours[colour], _routes(context, pairs))
+
+
+def find_cut_beyond_uplink(context: CheckContext) -> Iterator[Draft]:
+    """Yield one finding for all such failures. It shows the first that cuts no protected route.
+
+    `momlint.prove.exemptions` states the rule. The searches of MOM502 and MOM409 find the cuts.
+    """
+    topology, cutting = context.topology, context.cutting
+    tolerate = topology.tolerate
+    if tolerate is None or not tolerate.unprotected or not cutting.input_complete:
+        return
+    if not context.is_whole("failures.tolerate", "groups"):
+        return
+    cuts = [*cuts_at_home(context, tolerate)]
+    if topology.takeover:
+        cuts += cuts_after_failover(context, context.causes.after_failover)
+    if not cuts:
+        return
+    failed, routes = next((cut for cut in cuts if not cutting.pairs(cut.failed).any()), cuts[0])
+    names = [cutting.name(element) for element in failed]
+    servers = replayed_servers(context, failed, int(routes[0]))
+    draft = core_cut(topology, cutting.place(failed[0]), cutting.words(failed), names, servers)
+    all_routes = distinct(np.concatenate([cut.routes for cut in cuts]))
+    others = f"; {counted(len(cuts) - 1, 'more failure cuts', 'more failures cut')} such routes" if cuts[1:] else ""
+    yield replace(
+        draft,
+        label=draft.label + others,
+        affected=context.of_pairs(all_routes),
+        about=[frozenset({("element", failed[0])})] if len(failed) == 1 and cutting.pairs(failed).any() else (),
+    )
 
 
 def _place(context: CheckContext) -> Place:
@@ -316,24 +368,6 @@ def _in_colours(context: CheckContext, pairs: NDArray[np.int64], colours: int) -
     )
 
 
-def find_scenario_cuts_off_broker(context: CheckContext) -> Iterator[Draft]:
-    """Yield one finding for each such colour, unless ``plan`` has added it.
-
-    MOM502 reports a colour that ``tolerate`` covers, and MOM301 a route that has no path in normal operation.
-    """
-    if not context.topology.colours_declared or not context.is_whole("brokers", "links", "groups", "failures.tolerate"):
-        return
-    if not len(context.cut):
-        return
-    colour_of = context.overlay.keys.colour_of(context.cut)
-    never_connected = context.pairs_of(context.cut_without_failure)
-    planned = context.topology.planned.scenarios if context.topology.planned else frozenset()
-    for colour in sorted(set(colour_of.tolist()).intersection(context.exemptions.colours.tolist())):
-        pairs = without(context.pairs_of(context.cut[colour_of == colour]), never_connected)
-        if len(pairs) and context.colour_name(colour) not in planned:
-            yield cut_colour(context.topology.colours[colour], _routes(context, pairs))
-
-
 def _routes(context: CheckContext, pairs: NDArray[np.int64]) -> list[CutRoutes]:
     """Return the routes that need some packed broker pairs."""
     topics: list[str | None] = [None] * len(pairs)
@@ -346,40 +380,3 @@ def _routes(context: CheckContext, pairs: NDArray[np.int64]) -> list[CutRoutes]:
     for topic, source, dest in zip(topics, sources.tolist(), dests.tolist(), strict=True):
         sources_of.setdefault((topic, dest), []).append(source)
     return [CutRoutes(topic, context.names(cut), context.name(dest)) for (topic, dest), cut in sources_of.items()]
-
-
-def find_single_point_of_failure(context: CheckContext) -> Iterator[Draft]:
-    """Yield one finding per single point of failure. A group counts only if it disconnects more than its members.
-
-    ``context.cutting`` is the `FailureImpact`. Its `survey` lists the elements whose failure alone disconnects a
-    required pair.
-    """
-    cutting = context.cutting
-    if not cutting.input_complete:
-        return
-    for cut in cutting.survey:
-        kind = cutting.elements.kind(cut.element)
-        failed = (cut.element,)
-        if kind == "group":
-            pairs = cutting.beyond_members(cut.element, cutting.cutting)
-            if not pairs.any():
-                continue
-            witness, affected = cutting.shown(failed, pairs)
-        else:
-            witness, affected = cutting.shown_alone(cut)
-        yield Draft(
-            "MOM501",
-            cutting.place(cut.element),
-            phrase(
-                "single-point-of-failure",
-                failed=cutting.words(failed),
-                source=witness.source,
-                destination=witness.destination,
-            ),
-            label="single point of failure",
-            help=_HELP[kind],
-            data={"kind": kind, "element": cutting.name(cut.element)},
-            witness=witness,
-            affected=affected,
-            about=[frozenset({("element", cut.element)})],
-        )

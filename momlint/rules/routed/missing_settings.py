@@ -1,12 +1,12 @@
-"""MOM603: reports the latency limits whose routes may take a link without a latency.
+"""Reports the links and brokers that lack a setting on which a requirement depends.
 
-MOM511: reports the relays without a zone or site, on the routes that must survive the loss of one.
+    MOM603   a route with a latency limit may take a link without a latency
+    MOM511   a route that must survive the loss of a zone or site may pass a relay that has none
 
-Finds the routes of a routed topology that may take a *marked* hop, such as a link without a latency.
-
-The rules about latency limits already follow every path that a message may take: in each scenario and tolerated
-failure, over each uplink, and for each way to break a tie. A *probe* is a copy of the topology in which a marked hop
-takes 1 ms, and everything else takes none. A route exceeds a limit of 0.5 ms there exactly if it may take such a hop.
+Both rules *mark* such hops, and `marked_walks` finds the routes that may take one. The rules about latency limits
+already follow every path that a message may take: in each scenario and tolerated failure, over each uplink, and for
+each way to break a tie. A *probe* is a copy of the topology in which a marked hop takes 1 ms, and everything else takes
+none. A route exceeds a limit of 0.5 ms there exactly if it may take such a hop.
 """
 
 from __future__ import annotations
@@ -22,9 +22,9 @@ from momlint.base.errors import InputTooLarge
 from momlint.findings import Draft
 from momlint.model.topology.resolved import UNLISTED, Link, Topic
 from momlint.model.topology.service_levels import ServiceLevel
-from momlint.prove.interface import Request
 from momlint.prove.routed.confirm import QueryRunner
 from momlint.rules.failures import unmeasured_budgets
+from momlint.rules.interface import Request
 from momlint.rules.routed import budgets, routes
 from momlint.rules.routed.context import CheckContext
 from momlint.rules.routed.service_levels import contexts_of
@@ -53,6 +53,14 @@ def find_budget_without_latencies(context: CheckContext) -> Iterator[Draft]:
     yield from unmeasured_budgets([topic for topic in timed if topic.name in names], [*links.values()])
 
 
+def find_relay_without_location(context: CheckContext) -> Iterator[Draft]:
+    """Yield one finding for each written broker and missing key."""
+    if any(group.noun in ("zone", "site") for group in context.topology.groups):
+        from momlint.rules.failures import unlocated_relays
+
+        yield from unlocated_relays(context.topology, partial(_relays, context))
+
+
 def _lacks_latency(link: Link, head: int) -> bool:
     """Return whether the direction of a link that enters a broker has no latency."""
     is_forward = head == link.head or link.latency_ms_back is None
@@ -75,14 +83,6 @@ def _without_marks(topic: Topic) -> Topic:
     if topic.max_latency_ms is None:
         return replace(topic, normal_latency_ms=NO_MARKS)
     return replace(topic, max_latency_ms=NO_MARKS, normal_latency_ms=None)
-
-
-def find_relay_without_location(context: CheckContext) -> Iterator[Draft]:
-    """Yield one finding for each written broker and missing key."""
-    if any(group.noun in ("zone", "site") for group in context.topology.groups):
-        from momlint.rules.failures import unlocated_relays
-
-        yield from unlocated_relays(context.topology, partial(_relays, context))
 
 
 def _relays(

@@ -1,14 +1,12 @@
 """Adds up the conclusions and the queries of a routed analysis into its proof, for the verdict.
 
-Ask the solver to derive a proof of delivery from the topology, and record what it took as given otherwise.
+The ``states_of_`` functions decide whether each entry of ``topics`` is violated, unchecked or exempt. The findings do
+not show that, because they give only examples. One wrong route may break ten topics, and its finding names one. These
+functions yield the states of all ten. `momlint.prove.conclusions` adds them up for the report.
 
-The solver's answers to the rules' queries rest on the overlay, which the graph engine's side has built. They cannot
-reveal a bug in healing, failover or a reduction.
-
-Decides whether each entry of ``topics`` is violated, unchecked or exempt in a routed topology.
-
-The findings do not show that, because they give only examples. One wrong route may break ten topics, and its finding
-names one. These functions yield the states of all ten. `momlint.prove.conclusions` adds them up for the report.
+`confirm_delivery` asks the solver to derive a proof of delivery from the topology, and otherwise records what it took
+as given. The solver's answers to the rules' queries rest on the overlay, which the graph engine's side has built. They
+cannot reveal a bug in healing, failover or a reduction.
 """
 
 from __future__ import annotations
@@ -64,43 +62,6 @@ _RULE_OF_CAUSE: Final = {"loop": "MOM302", "not-neighbour": "MOM304"}
 _RULE_IN_RECOVERY: Final = {**_RULE_OF_CAUSE, "failed-hop": "MOM403", "missing": "MOM405"}
 
 
-@dataclass(frozen=True)
-class UnrelatedQueries(StageValue):
-    """The undecided queries of specifications and custom rules, which no requirement needs, as (subject, reason)."""
-
-    queries: Sequence[tuple[str, str]]
-
-
-def is_tolerance_met(levels: Sequence[CheckContext], ask: QueryRunner, silent_rules: set[str]) -> bool:
-    """Return whether some service level tolerates failures, and each such level survives them."""
-    tolerant = _tolerant(levels)
-    # An undecided query or rule might hide a violation.
-    if ask.undecided or not tolerant or not _is_delivery_checked(levels):
-        return False
-    return all(level.meets_tolerance(silent_rules) for level in tolerant)
-
-
-def _tolerant(levels: Sequence[CheckContext]) -> list[CheckContext]:
-    return [level for level in levels if level.topology.tolerate and level.topology.tolerate.has_failures]
-
-
-def _is_delivery_checked(levels: Sequence[CheckContext]) -> bool:
-    return all(level.asked_arrival for level in levels)
-
-
-def summary_of(context: CheckContext) -> Summary:
-    """Count what was checked."""
-    topology = context.topology
-    return Summary(
-        brokers=len(topology.brokers),
-        links=len(topology.links),
-        colours=context.declared_overlay.colours,
-        topics=len(topology.topics),
-        pairs=len(context.overlay.pair_source),
-        undecided=len(context.ask.undecided),
-    )
-
-
 def proof_of(
     loaded: LoadedTopology,
     context: CheckContext,
@@ -149,8 +110,76 @@ def proof_of(
         assumed=dict.fromkeys(assumed, 0),
         settings=frozenset(_router_settings(topology, assumed)),
     )
-    _add_properties(proof, context, checks_budgets=checks_budgets)
-    return proof
+    return _with_properties(proof, context, checks_budgets=checks_budgets)
+
+
+def summary_of(context: CheckContext) -> Summary:
+    """Count what was checked."""
+    topology = context.topology
+    return Summary(
+        brokers=len(topology.brokers),
+        links=len(topology.links),
+        colours=context.declared_overlay.colours,
+        topics=len(topology.topics),
+        pairs=len(context.overlay.pair_source),
+        undecided=len(context.ask.undecided),
+    )
+
+
+def states_of_routes(context: CheckContext) -> Iterator[Conclusion]:
+    """Yield the skipped, lost and exempt routes of a service level, and what its proof assumes about routing."""
+    yield from _skipped(context, context.selects)
+    if context.asked_arrival:
+        if len(context.overlay.pair_source) > 0:
+            yield Assumed(assumed_routing(context))
+        yield from _lost_messages(context)
+        yield from _exemptions(context)
+
+
+def confirm_delivery(levels: Sequence[CheckContext], silent: Set[str]) -> None:
+    """Complete the solver's engine uses, after `QueryRunner.settle`. The `silent` rules ran and found nothing."""
+    ask = levels[0].ask
+    if ask.engine_uses.get(Property.BUDGETS, EngineUse()).solver is SolverCheck.WITNESS:
+        for context in levels:
+            ask.engine_uses[Property.BUDGETS] = ask.engine_uses[Property.BUDGETS].trusting(*_budget_reductions(context))
+    trusted = [work for context in levels for work in _work_in_overlay(context)]
+    if not trusted or all(engine_use.solver is SolverCheck.NONE for engine_use in ask.engine_uses.values()):
+        return
+    is_proved = all(_is_proved(context, silent) for context in levels)
+    is_derived = is_proved and _confirm_levels(levels)
+    for name, engine_use in ask.engine_uses.items():
+        if name in _DELIVERY and not is_derived and is_proved and all(map(_has_checked_cases, levels)):
+            ask.engine_uses[name] = engine_use._replace(solver=SolverCheck.WITNESS, trusted=())
+        elif name in _DELIVERY and not is_derived:
+            ask.engine_uses[name] = engine_use.trusting(*trusted)
+        elif name in _DELIVERY and engine_use.solver is SolverCheck.WITNESS:
+            ask.engine_uses[name] = engine_use._replace(solver=SolverCheck.SEARCH, trusted=())
+        elif name is Property.SPECIFICATIONS and Trusted.PATHS in trusted:
+            ask.engine_uses[name] = engine_use.trusting(Trusted.PATHS)
+
+
+@dataclass(frozen=True)
+class UnrelatedQueries(StageValue):
+    """The undecided queries of specifications and custom rules, which no requirement needs, as (subject, reason)."""
+
+    queries: Sequence[tuple[str, str]]
+
+
+def is_tolerance_met(levels: Sequence[CheckContext], ask: QueryRunner, silent_rules: set[str]) -> bool:
+    """Return whether some service level tolerates failures, and each such level survives them."""
+    tolerant = _tolerant(levels)
+    # An undecided query or rule might hide a violation.
+    if ask.undecided or not tolerant or not _is_delivery_checked(levels):
+        return False
+    return all(level.meets_tolerance(silent_rules) for level in tolerant)
+
+
+def _tolerant(levels: Sequence[CheckContext]) -> list[CheckContext]:
+    return [level for level in levels if level.topology.tolerate and level.topology.tolerate.has_failures]
+
+
+def _is_delivery_checked(levels: Sequence[CheckContext]) -> bool:
+    return all(level.asked_arrival for level in levels)
 
 
 def _undecided_entries(ask: QueryRunner, conclusions: Conclusions) -> Iterator[Undecided]:
@@ -163,8 +192,8 @@ def _undecided_entries(ask: QueryRunner, conclusions: Conclusions) -> Iterator[U
             yield Undecided(reason, ask.scopes.get(subject, UndecidedScope()).topics)
 
 
-def _add_properties(proof: Proof, context: CheckContext, *, checks_budgets: bool) -> None:
-    """Record which properties the queries covered, and which of them are false."""
+def _with_properties(proof: Proof, context: CheckContext, *, checks_budgets: bool) -> Proof:
+    """Return a proof that also says which properties the queries covered, and which of them are false."""
     has_routes = bool(len(context.overlay.pair_source))
     delivers = has_routes and bool(proof.estates and proof.engines)
     has_failures = any(colour.failed_links or colour.failed_brokers for colour in context.topology.colours)
@@ -175,11 +204,14 @@ def _add_properties(proof: Proof, context: CheckContext, *, checks_budgets: bool
         Property.SPECIFICATIONS: proof.specifications,
     }
     violated = {Property.DELIVERY: proof.refuted, Property.SPECIFICATIONS: proof.false_specifications}
-    proof.checked = frozenset(name for name, is_checked in checked.items() if is_checked)
-    proof.engine_uses = {name: context.ask.engine_uses.get(name, EngineUse(("graph",))) for name in proof.checked}
-    proof.violated = frozenset(name for name, count in violated.items() if count)
-    if has_routes and not proof.checked:
-        proof.skipped = frozenset([Property.DELIVERY])
+    covered = frozenset(name for name, is_checked in checked.items() if is_checked)
+    return replace(
+        proof,
+        checked=covered,
+        engine_uses={name: context.ask.engine_uses.get(name, EngineUse(("graph",))) for name in covered},
+        violated=frozenset(name for name, count in violated.items() if count),
+        skipped=frozenset([Property.DELIVERY]) if has_routes and not covered else proof.skipped,
+    )
 
 
 def _protocol_bounds(context: CheckContext) -> tuple[str, ...]:
@@ -206,28 +238,6 @@ def _router_settings(topology: Topology, assumed: Collection[str]) -> Iterator[S
         from momlint.prove.routed.competition import assumed_multicast
 
         yield from QPID_DISTRIBUTION.needed(SettingScope("topic", tuple(assumed_multicast(topology))), "multicast")
-
-
-def confirm_delivery(levels: Sequence[CheckContext], silent: Set[str]) -> None:
-    """Complete the solver's engine uses, after `QueryRunner.settle`. The `silent` rules ran and found nothing."""
-    ask = levels[0].ask
-    if ask.engine_uses.get(Property.BUDGETS, EngineUse()).solver is SolverCheck.WITNESS:
-        for context in levels:
-            ask.engine_uses[Property.BUDGETS] = ask.engine_uses[Property.BUDGETS].trusting(*_budget_reductions(context))
-    trusted = [work for context in levels for work in _work_in_overlay(context)]
-    if not trusted or all(engine_use.solver is SolverCheck.NONE for engine_use in ask.engine_uses.values()):
-        return
-    is_proved = all(_is_proved(context, silent) for context in levels)
-    is_derived = is_proved and _confirm_levels(levels)
-    for name, engine_use in ask.engine_uses.items():
-        if name in _DELIVERY and not is_derived and is_proved and all(map(_has_checked_cases, levels)):
-            ask.engine_uses[name] = engine_use._replace(solver=SolverCheck.WITNESS, trusted=())
-        elif name in _DELIVERY and not is_derived:
-            ask.engine_uses[name] = engine_use.trusting(*trusted)
-        elif name in _DELIVERY and engine_use.solver is SolverCheck.WITNESS:
-            ask.engine_uses[name] = engine_use._replace(solver=SolverCheck.SEARCH, trusted=())
-        elif name is Property.SPECIFICATIONS and Trusted.PATHS in trusted:
-            ask.engine_uses[name] = engine_use.trusting(Trusted.PATHS)
 
 
 def _has_checked_cases(context: CheckContext) -> bool:
@@ -363,16 +373,6 @@ def needed_rules(context: CheckContext) -> list[str]:
         "MOM510": bool(topology.unprotected),
     }
     return [code for code, is_needed in needed.items() if is_needed]
-
-
-def states_of_routes(context: CheckContext) -> Iterator[Conclusion]:
-    """Yield the skipped, lost and exempt routes of a service level, and what its proof assumes about routing."""
-    yield from _skipped(context, context.selects)
-    if context.asked_arrival:
-        if len(context.overlay.pair_source) > 0:
-            yield Assumed(assumed_routing(context))
-        yield from _lost_messages(context)
-        yield from _exemptions(context)
 
 
 def _skipped(context: CheckContext, selects: Callable[[str], bool]) -> Iterator[Unchecked]:

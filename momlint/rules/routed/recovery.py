@@ -1,24 +1,18 @@
-"""MOM404: report a broker that has two routes for the same destination and colour.
+"""Reports the faults of colours (failure scenarios) and of their recovery tables.
 
-MOM402: report failures that `tolerate` covers but that have no colour.
+    MOM401   two colours describe the same failure, or one colour merges separate failures
+    MOM402   ``tolerate`` covers a failure that has no colour
+    MOM403   a route uses a link or broker that has failed in the route's own colour
+    MOM404   a broker has two routes for the same destination and colour
+    MOM405   a broker has no route to a destination that is reachable in a colour
+    MOM406   a route is longer than the shortest remaining path
+    MOM407   a transient loop can occur while brokers switch colours
+    MOM408   no message uses a route
+    MOM410   the recovery protocol leaves brokers in different colours, or waits forever for an ack
+    MOM411   the network has changed since the tables were planned
 
-Routes that heal need none: `recovery.implied` checks their tolerated failures.
-
-MOM405: report a missing recovery route to a destination that is reachable in that colour.
-
-MOM407: report transient loops that can occur while brokers switch colours.
-
-MOM406: report recovery routes that are longer than the shortest remaining path.
-
-MOM411: report planned recovery tables whose network has changed.
-
-MOM410: report a recovery protocol that leaves brokers in different colours or waits forever for an ack.
-
-MOM408: report routes that no message uses.
-
-MOM403: report routes that use a link or broker that has failed in the route's own colour.
-
-MOM401: report two colours that describe the same failure, or one colour that merges separate failures.
+`momlint.prove.routed.recovery_faults` searches the tables. The findings report routes, and list any lost deliveries in
+`Affected`.
 """
 
 from __future__ import annotations
@@ -60,12 +54,284 @@ RELATED_ROWS = 20
 SHOWN, DATA = 3, 100
 
 
+def find_scenario_clash(context: CheckContext) -> Iterator[Draft]:
+    """Yield one finding per duplicate colour and one per colour that merges separate failures."""
+    topology = context.topology
+    if not topology.colours_declared:
+        return
+    for index, earlier in context.repeated_colours.items():
+        colour, other = topology.colours[index], topology.colours[earlier]
+        failure = context.failure_words(colour.failed_links, colour.failed_brokers)
+        yield Draft(
+            "MOM401",
+            colour.place,
+            phrase("equal-colours", name=other.name, colour=colour.name, what=failure),
+            label="duplicate failure scenario",
+            help="remove one of them: brokers that learn of a failure must all use the same routes",
+            related=[RelatedDraft(other.place, f"scenario `{other.name}` already covers this failure")],
+            data={"colour": colour.name, "other": other.name},
+            about=[frozenset({("repeated-colour", index)})],
+        )
+    for index, parts in context.merged_colours:
+        colour = topology.colours[index]
+        yield Draft(
+            "MOM401",
+            colour.place,
+            phrase("merged-colours", colour=colour.name, parts=listed(parts)),
+            label="`tolerate` covers each of these failures separately",
+            help="declare a scenario for each of these failures",
+            data={"colour": colour.name, "failures": parts},
+            about=[
+                *(frozenset({("merged-failure", "link", link)}) for link in colour.failed_links),
+                *(frozenset({("merged-failure", "broker", broker)}) for broker in colour.failed_brokers),
+            ],
+        )
+
+
+def find_failure_without_scenario(context: CheckContext) -> Iterator[Draft]:
+    """Yield one finding at ``tolerate`` that lists the first failures without a colour and counts the rest.
+
+    The check is skipped if a colour refers to an undeclared element, because that colour may be the missing one. With
+    recovery tables, normal operation always needs a colour too.
+
+    Routes that heal need no colour, because `implied_failures` lists their tolerated failures.
+    """
+    topology = context.topology
+    has_rows = topology.recovery_rows is not None or topology.recovery_file is not None
+    tolerate = topology.tolerate
+    if tolerate is None or not context.is_whole("failures.tolerate"):
+        if not has_rows:
+            return
+        tolerate = Tolerate()
+    if not topology.needs_all_colours or not context.is_whole("links", "brokers", "groups", "failures.colours"):
+        return
+    draft = _failures_without_scenario(context, tolerate, lambda _: False)
+    if draft is not None:
+        yield replace(draft, without=partial(_failures_without_scenario, context, tolerate))
+
+
+def find_route_uses_failed_element(context: CheckContext) -> Iterator[Draft]:
+    """Yield one finding per route that uses a failed link or broker, listing all affected colours."""
+    facts = context.recovery
+    if facts is None or not context.is_whole("brokers", "links"):
+        return
+    overlay = context.overlay
+    lost: dict[int, list[int]] = {}
+    for cause in context.causes.needed:
+        if cause.kind == "failed-hop":
+            lost.setdefault(cause.subject[0], []).extend(cause.keys)
+    for fault in facts.dead:
+        colours = distinct(overlay.keys.colour_of(fault.keys)).tolist()
+        first = colours[0]
+        at, to = int(facts.table.broker[fault.row]), int(facts.table.via[fault.row])
+        dest = int(facts.table.to[fault.row])
+        failure = (
+            phrase("broker-failed", broker=context.name(to))
+            if overlay.failed_broker[first, to]
+            else phrase("link-between-failed", broker=context.name(at), to=context.name(to))
+        )
+        keys = np.array(sorted(lost.get(fault.row, [])), np.int64)
+        witness, _ = context.witness(keys) if len(keys) else context.walk_of(fault.keys)
+        affected = context.affected(context.causes.lost_by(fault.row))
+        also, elsewhere = other_faults(context, fault.row, "failed-hop")
+        names = colour_names(context, colours)
+        yield Draft(
+            "MOM403",
+            context.row_place(fault.row),
+            phrase(
+                "route-over-failure",
+                broker=context.name(at),
+                dest=context.name(dest),
+                to=context.name(to),
+                colours=in_colours(names),
+                what=failure,
+            ),
+            label="the route is used in a scenario in which this hop has failed",
+            help=f"remove {listed(names)} from the route's `colours`; add a route with another next hop for "
+            f"{them(names)}",
+            data={
+                "broker": context.name(at),
+                "via": context.name(to),
+                "destinations": (context.name(dest),),
+                "colours": names,
+                **({"also": also} if also else {}),
+            },
+            witness=witness,
+            affected=affected,
+            # An unused route must not supersede findings about other routes over the same hop.
+            about=[frozenset({row_subject(fault.row), hop(at, to)} if len(keys) else {row_subject(fault.row)})],
+            rank=int(keys[0]) if len(keys) else LAST_RANK,
+            related=[*context.colour_defined(witness), *elsewhere],
+        )
+
+
 def find_ambiguous_entry(context: CheckContext) -> Iterator[Draft]:
     """Yield one finding for each route that conflicts with another route."""
     if context.recovery is not None:
         yield from _recovery_conflicts(context)
     else:
         yield from _static_conflicts(context)
+
+
+def find_missing_entry(context: CheckContext) -> Iterator[Draft]:
+    """Yield a finding for each gap in the recovery tables, grouped by route, table or colour."""
+    facts = context.recovery
+    if facts is None or not context.is_whole("brokers", "links", "failures.recovery"):
+        return
+    for gap in facts.gaps:
+        keys = facts.affected_by_gap(gap)
+        affected = context.affected(keys)
+        witness = context.witness(keys)[0] if len(keys) else None
+        colour = str(context.colour_name(gap.colour))
+        draft = _gap(context, gap, colour)
+        related = context.colour_defined(witness) if witness is not None and gap.broker >= 0 else ()
+        names = facts.subjects_of_gap(gap)
+        if gap.broker < 0:  # the whole colour has no routes
+            # The routes of a duplicate colour are listed under the name of the original.
+            names |= {("repeated-colour", gap.colour)}
+        yield replace(draft, witness=witness, affected=affected, related=related, about=[names])
+
+
+def find_not_shortest_after_failure(context: CheckContext) -> Iterator[Draft]:
+    """Yield one finding per recovery route that takes a detour.
+
+    The example is the first required delivery that uses the route, or else a message from the route's own broker.
+    """
+    facts = context.recovery
+    if facts is None or not context.is_whole("brokers", "links"):
+        return
+    for fault in facts.longer:
+        affected, keys = facts.affected_through(fault)
+        witness, walk = context.walk_of(keys if len(keys) else fault.keys)
+        colours = distinct(context.overlay.keys.colour_of(fault.keys)).tolist()
+        names = colour_names(context, colours)
+        at, via = int(facts.table.broker[fault.row]), int(facts.table.via[fault.row])
+        dest = int(facts.table.to[fault.row])
+        colour = next(candidate for candidate in colours if context.colour_name(candidate) == witness.colour)
+        column = facts.towards.column(colour, dest)
+        shortest = [walk.brokers[0]]
+        while shortest[-1] != dest:
+            shortest.append(column.nearest[shortest[-1]])
+        better = context.name(column.nearest[at])
+        yield Draft(
+            "MOM406",
+            context.row_place(fault.row),
+            phrase(
+                "recovery-detour",
+                broker=context.name(at),
+                dest=context.name(dest),
+                via=context.name(via),
+                colours=in_colours(names),
+                better=better,
+            ),
+            label=f"the shortest remaining path is {arrow(context.names(shortest))}",
+            help=f"use `{better}` as next hop in {in_colours(names)}",
+            data={
+                "broker": context.name(at),
+                "via": context.name(via),
+                "destinations": (context.name(dest),),
+                "colours": names,
+                "better": better,
+                "shortest": context.names(shortest),
+            },
+            witness=witness,
+            steps=context.steps(walk),
+            affected=affected,
+            about=[frozenset({row_subject(fault.row)})],
+            related=context.colour_defined(witness),
+        )
+
+
+def find_mixed_scenario_loop(context: CheckContext) -> Iterator[Draft]:
+    """Yield one finding at ``colours``, with a cycle for the first affected colour and destination."""
+    place = context.topology.section_places.get("failures.colours")
+    if place is None or not context.has_normal_routes:
+        return
+    loops = transient_loops(context) if context.block_report is None else context.block_report.loops
+    colours, total = loops.colour.tolist(), int(loops.count.sum())
+    if not colours:
+        return
+    cycles, dests = [*map(context.names, loops.cycles)], context.names(loops.dest[:SHOWN_LOOPS].tolist())
+    witness = Witness(colour=context.colour_name(colours[0]), destination=dests[0], walk=cycles[0])
+    related = []
+    for colour, dest, cycle, count in zip(colours, dests, cycles, loops.count.tolist(), strict=False):
+        more = f", and {counted(count - 1, 'other destination')}" if count > 1 else ""
+        related.append(
+            RelatedDraft(
+                context.topology.colours[colour].place,
+                f"scenario `{context.colour_name(colour)}`: {arrow(cycle)}, for `{dest}`{more}",
+            )
+        )
+    changing = f"{len(colours):,} of {counted(len(context.topology.colours), 'failure scenario')}"
+    message = phrase("mixed-colour-loop", colour=witness.colour, destination=witness.destination)
+    help_ = "run `momlint check --explain-transients` to search for an update order that avoids loops"
+    if context.topology.protocol == "shortest-path" and context.assumed == "heal" and not context.rows_are_recovery:
+        message = phrase("computed-routes-loop", colour=witness.colour, destination=witness.destination)
+        help_ = "the loop ends once all brokers know of the failure, so the topology needs no change"
+    yield Draft(
+        "MOM407",
+        place,
+        message,
+        label=f"loops are possible in {changing}, for {counted(total, 'destination')} in total",
+        help=help_,
+        data={
+            "colour": str(witness.colour),
+            "destination": str(witness.destination),
+            "colours": len(colours),
+            "destinations": total,
+        },
+        witness=witness,
+        related=related,
+    )
+
+
+def find_redundant_entry(context: CheckContext) -> Iterator[Draft]:
+    """Yield one finding per route that is unusable in some or all colours. A pattern may match unusable entries."""
+    facts = context.recovery
+    if facts is None or not context.is_whole("brokers", "links", "failures.recovery"):
+        return
+    table = facts.table
+    for row in facts.entries.idle.tolist():
+        broker, to = context.name(int(table.broker[row])), context.name(int(table.to[row]))
+        reason = "the destination is the broker itself" if broker == to else "the route lists no failure scenario"
+        yield Draft(
+            "MOM408",
+            context.row_place(row),
+            phrase("unused-route", broker=broker, to=to),
+            label=reason,
+            help="remove the route",
+            data={"broker": broker, "destinations": (to,)},
+        )
+    idle = set(facts.entries.idle.tolist())
+    explained = _Explained(context)
+    for fault in facts.idle:
+        if fault.row not in idle:
+            yield replace(
+                _unusable_route(context, fault.row, fault.keys),
+                without=partial(_unreported_entries, context, explained, fault),
+            )
+
+
+def find_protocol_does_not_settle(context: CheckContext) -> Iterator[Draft]:
+    """Yield the recovery protocol finding if ``--protocol`` is set; see `momlint.rules.protocols.flooding`."""
+    if context.settling is not None:
+        from momlint.rules.protocols.flooding.rules import drafts
+
+        yield from drafts(context.settling)
+
+
+def find_outdated_tables(context: CheckContext) -> Iterator[Draft]:
+    """Yield at most one finding. `momlint.checking.one_cause` lets it stand for the faults of the tables."""
+    topology = context.topology
+    # An input error also changes the digest, but planning again would not correct it.
+    if topology.planned is None or not context.is_whole("brokers", "links", "groups", "failures.tolerate"):
+        return
+    if any(colour.incomplete and colour.name not in topology.planned.scenarios for colour in topology.colours):
+        return
+    from momlint.prove.routed.recovery.colours import is_outdated
+
+    if is_outdated(topology):
+        yield Draft("MOM411", topology.section_places["failures.recovery"], phrase("outdated-tables"))
 
 
 def _static_conflicts(context: CheckContext) -> Iterator[Draft]:
@@ -138,26 +404,6 @@ def _recovery_conflicts(context: CheckContext) -> Iterator[Draft]:
         )
 
 
-def find_failure_without_scenario(context: CheckContext) -> Iterator[Draft]:
-    """Yield one finding at ``tolerate`` that lists the first failures without a colour and counts the rest.
-
-    The check is skipped if a colour refers to an undeclared element, because that colour may be the missing one. With
-    recovery tables, normal operation always needs a colour too.
-    """
-    topology = context.topology
-    has_rows = topology.recovery_rows is not None or topology.recovery_file is not None
-    tolerate = topology.tolerate
-    if tolerate is None or not context.is_whole("failures.tolerate"):
-        if not has_rows:
-            return
-        tolerate = Tolerate()
-    if not topology.needs_all_colours or not context.is_whole("links", "brokers", "groups", "failures.colours"):
-        return
-    draft = _failures_without_scenario(context, tolerate, lambda _: False)
-    if draft is not None:
-        yield replace(draft, without=partial(_failures_without_scenario, context, tolerate))
-
-
 def _failures_without_scenario(
     context: CheckContext, tolerate: Tolerate, is_reported: Callable[[Subject], bool]
 ) -> Draft | None:
@@ -215,25 +461,6 @@ def _failures_without_scenario(
     )
 
 
-def find_missing_entry(context: CheckContext) -> Iterator[Draft]:
-    """Yield a finding for each gap in the recovery tables, grouped by route, table or colour."""
-    facts = context.recovery
-    if facts is None or not context.is_whole("brokers", "links", "failures.recovery"):
-        return
-    for gap in facts.gaps:
-        keys = facts.affected_by_gap(gap)
-        affected = context.affected(keys)
-        witness = context.witness(keys)[0] if len(keys) else None
-        colour = str(context.colour_name(gap.colour))
-        draft = _gap(context, gap, colour)
-        related = context.colour_defined(witness) if witness is not None and gap.broker >= 0 else ()
-        names = facts.subjects_of_gap(gap)
-        if gap.broker < 0:  # the whole colour has no routes
-            # The routes of a duplicate colour are listed under the name of the original.
-            names |= {("repeated-colour", gap.colour)}
-        yield replace(draft, witness=witness, affected=affected, related=related, about=[names])
-
-
 def _gap(context: CheckContext, gap: RecoveryGap, colour: str) -> Draft:
     """Build the finding for missing routing entries, without its example path or affected topics."""
     facts = context.recovery
@@ -270,49 +497,6 @@ def _gap(context: CheckContext, gap: RecoveryGap, colour: str) -> Draft:
     )
 
 
-def find_mixed_scenario_loop(context: CheckContext) -> Iterator[Draft]:
-    """Yield one finding at ``colours``, with a cycle for the first affected colour and destination."""
-    place = context.topology.section_places.get("failures.colours")
-    if place is None or not context.has_normal_routes:
-        return
-    loops = transient_loops(context) if context.block_report is None else context.block_report.loops
-    colours, total = loops.colour.tolist(), int(loops.count.sum())
-    if not colours:
-        return
-    cycles, dests = [*map(context.names, loops.cycles)], context.names(loops.dest[:SHOWN_LOOPS].tolist())
-    witness = Witness(colour=context.colour_name(colours[0]), destination=dests[0], walk=cycles[0])
-    related = []
-    for colour, dest, cycle, count in zip(colours, dests, cycles, loops.count.tolist(), strict=False):
-        more = f", and {counted(count - 1, 'other destination')}" if count > 1 else ""
-        related.append(
-            RelatedDraft(
-                context.topology.colours[colour].place,
-                f"scenario `{context.colour_name(colour)}`: {arrow(cycle)}, for `{dest}`{more}",
-            )
-        )
-    changing = f"{len(colours):,} of {counted(len(context.topology.colours), 'failure scenario')}"
-    message = phrase("mixed-colour-loop", colour=witness.colour, destination=witness.destination)
-    help_ = "run `momlint check --explain-transients` to search for an update order that avoids loops"
-    if context.topology.protocol == "shortest-path" and context.assumed == "heal" and not context.rows_are_recovery:
-        message = phrase("computed-routes-loop", colour=witness.colour, destination=witness.destination)
-        help_ = "the loop ends once all brokers know of the failure, so the topology needs no change"
-    yield Draft(
-        "MOM407",
-        place,
-        message,
-        label=f"loops are possible in {changing}, for {counted(total, 'destination')} in total",
-        help=help_,
-        data={
-            "colour": str(witness.colour),
-            "destination": str(witness.destination),
-            "colours": len(colours),
-            "destinations": total,
-        },
-        witness=witness,
-        related=related,
-    )
-
-
 def transient_loops(context: CheckContext) -> LoopSummary:
     """Scan the tables for transient loops, and replay those that the finding shows."""
     overlay = context.declared_overlay
@@ -334,105 +518,6 @@ def _loops_in(context: CheckContext, part: Subnetwork) -> LoopSummary:
     block = DestinationBlock(part.dests.start, part.dests.stop)
     loops = loops_of(part.overlay, [sweep("loops", part.overlay, block, LinkData(part.overlay))])
     return summary_of(loops, context.name, part.brokers)
-
-
-def find_not_shortest_after_failure(context: CheckContext) -> Iterator[Draft]:
-    """Yield one finding per recovery route that takes a detour.
-
-    The example is the first required delivery that uses the route, or else a message from the route's own broker.
-    """
-    facts = context.recovery
-    if facts is None or not context.is_whole("brokers", "links"):
-        return
-    for fault in facts.longer:
-        affected, keys = facts.affected_through(fault)
-        witness, walk = context.walk_of(keys if len(keys) else fault.keys)
-        colours = distinct(context.overlay.keys.colour_of(fault.keys)).tolist()
-        names = colour_names(context, colours)
-        at, via = int(facts.table.broker[fault.row]), int(facts.table.via[fault.row])
-        dest = int(facts.table.to[fault.row])
-        colour = next(candidate for candidate in colours if context.colour_name(candidate) == witness.colour)
-        column = facts.towards.column(colour, dest)
-        shortest = [walk.brokers[0]]
-        while shortest[-1] != dest:
-            shortest.append(column.nearest[shortest[-1]])
-        better = context.name(column.nearest[at])
-        yield Draft(
-            "MOM406",
-            context.row_place(fault.row),
-            phrase(
-                "recovery-detour",
-                broker=context.name(at),
-                dest=context.name(dest),
-                via=context.name(via),
-                colours=in_colours(names),
-                better=better,
-            ),
-            label=f"the shortest remaining path is {arrow(context.names(shortest))}",
-            help=f"use `{better}` as next hop in {in_colours(names)}",
-            data={
-                "broker": context.name(at),
-                "via": context.name(via),
-                "destinations": (context.name(dest),),
-                "colours": names,
-                "better": better,
-                "shortest": context.names(shortest),
-            },
-            witness=witness,
-            steps=context.steps(walk),
-            affected=affected,
-            about=[frozenset({row_subject(fault.row)})],
-            related=context.colour_defined(witness),
-        )
-
-
-def find_outdated_tables(context: CheckContext) -> Iterator[Draft]:
-    """Yield at most one finding. `momlint.checking.one_cause` lets it stand for the faults of the tables."""
-    topology = context.topology
-    # An input error also changes the digest, but planning again would not correct it.
-    if topology.planned is None or not context.is_whole("brokers", "links", "groups", "failures.tolerate"):
-        return
-    if any(colour.incomplete and colour.name not in topology.planned.scenarios for colour in topology.colours):
-        return
-    from momlint.prove.routed.recovery.colours import is_outdated
-
-    if is_outdated(topology):
-        yield Draft("MOM411", topology.section_places["failures.recovery"], phrase("outdated-tables"))
-
-
-def find_protocol_does_not_settle(context: CheckContext) -> Iterator[Draft]:
-    """Yield the recovery protocol finding if ``--protocol`` is set; see `momlint.analysers.routed.flooding`."""
-    if context.settling is not None:
-        from momlint.rules.protocols.flooding.rules import drafts
-
-        yield from drafts(context.settling)
-
-
-def find_redundant_entry(context: CheckContext) -> Iterator[Draft]:
-    """Yield one finding per route that is unusable in some or all colours. A pattern may match unusable entries."""
-    facts = context.recovery
-    if facts is None or not context.is_whole("brokers", "links", "failures.recovery"):
-        return
-    table = facts.table
-    for row in facts.entries.idle.tolist():
-        broker, to = context.name(int(table.broker[row])), context.name(int(table.to[row]))
-        reason = "the destination is the broker itself" if broker == to else "the route lists no failure scenario"
-        yield Draft(
-            "MOM408",
-            context.row_place(row),
-            phrase("unused-route", broker=broker, to=to),
-            label=reason,
-            help="remove the route",
-            data={"broker": broker, "destinations": (to,)},
-        )
-    idle = set(facts.entries.idle.tolist())
-    explained = _Explained(context)
-    for fault in facts.idle:
-        if fault.row not in idle:
-            yield replace(
-                _unusable_route(context, fault.row, fault.keys),
-                without=partial(_unreported_entries, context, explained, fault),
-            )
 
 
 def _unusable_route(context: CheckContext, row: int, keys: NDArray[np.int64]) -> Draft:
@@ -479,92 +564,3 @@ class _Explained:
             keys = distinct(np.concatenate([fault.keys for fault in facts.idle]))
             self._known[hops] = context.causes.joined_by_links(keys, list(hops)) if hops else np.empty(0, np.int64)
         return self._known[hops]
-
-
-def find_route_uses_failed_element(context: CheckContext) -> Iterator[Draft]:
-    """Yield one finding per route that uses a failed link or broker, listing all affected colours."""
-    facts = context.recovery
-    if facts is None or not context.is_whole("brokers", "links"):
-        return
-    overlay = context.overlay
-    lost: dict[int, list[int]] = {}
-    for cause in context.causes.needed:
-        if cause.kind == "failed-hop":
-            lost.setdefault(cause.subject[0], []).extend(cause.keys)
-    for fault in facts.dead:
-        colours = distinct(overlay.keys.colour_of(fault.keys)).tolist()
-        first = colours[0]
-        at, to = int(facts.table.broker[fault.row]), int(facts.table.via[fault.row])
-        dest = int(facts.table.to[fault.row])
-        failure = (
-            phrase("broker-failed", broker=context.name(to))
-            if overlay.failed_broker[first, to]
-            else phrase("link-between-failed", broker=context.name(at), to=context.name(to))
-        )
-        keys = np.array(sorted(lost.get(fault.row, [])), np.int64)
-        witness, _ = context.witness(keys) if len(keys) else context.walk_of(fault.keys)
-        affected = context.affected(context.causes.lost_by(fault.row))
-        also, elsewhere = other_faults(context, fault.row, "failed-hop")
-        names = colour_names(context, colours)
-        yield Draft(
-            "MOM403",
-            context.row_place(fault.row),
-            phrase(
-                "route-over-failure",
-                broker=context.name(at),
-                dest=context.name(dest),
-                to=context.name(to),
-                colours=in_colours(names),
-                what=failure,
-            ),
-            label="the route is used in a scenario in which this hop has failed",
-            help=f"remove {listed(names)} from the route's `colours`; add a route with another next hop for "
-            f"{them(names)}",
-            data={
-                "broker": context.name(at),
-                "via": context.name(to),
-                "destinations": (context.name(dest),),
-                "colours": names,
-                **({"also": also} if also else {}),
-            },
-            witness=witness,
-            affected=affected,
-            # An unused route must not supersede findings about other routes over the same hop.
-            about=[frozenset({row_subject(fault.row), hop(at, to)} if len(keys) else {row_subject(fault.row)})],
-            rank=int(keys[0]) if len(keys) else LAST_RANK,
-            related=[*context.colour_defined(witness), *elsewhere],
-        )
-
-
-def find_scenario_clash(context: CheckContext) -> Iterator[Draft]:
-    """Yield one finding per duplicate colour and one per colour that merges separate failures."""
-    topology = context.topology
-    if not topology.colours_declared:
-        return
-    for index, earlier in context.repeated_colours.items():
-        colour, other = topology.colours[index], topology.colours[earlier]
-        failure = context.failure_words(colour.failed_links, colour.failed_brokers)
-        yield Draft(
-            "MOM401",
-            colour.place,
-            phrase("equal-colours", name=other.name, colour=colour.name, what=failure),
-            label="duplicate failure scenario",
-            help="remove one of them: brokers that learn of a failure must all use the same routes",
-            related=[RelatedDraft(other.place, f"scenario `{other.name}` already covers this failure")],
-            data={"colour": colour.name, "other": other.name},
-            about=[frozenset({("repeated-colour", index)})],
-        )
-    for index, parts in context.merged_colours:
-        colour = topology.colours[index]
-        yield Draft(
-            "MOM401",
-            colour.place,
-            phrase("merged-colours", colour=colour.name, parts=listed(parts)),
-            label="`tolerate` covers each of these failures separately",
-            help="declare a scenario for each of these failures",
-            data={"colour": colour.name, "failures": parts},
-            about=[
-                *(frozenset({("merged-failure", "link", link)}) for link in colour.failed_links),
-                *(frozenset({("merged-failure", "broker", broker)}) for broker in colour.failed_brokers),
-            ],
-        )

@@ -1,7 +1,6 @@
-"""Find conflicting, missing, failed, suboptimal and unusable routes in recovery tables.
+"""Groups the missing entries of recovery tables by the route, table or colour that should have them (MOM405).
 
-The analysis uses the condensed tables and never expands them to colours × brokers². It supports MOM403 to MOM406 and
-MOM408. Those rules report routes, and list any lost deliveries in `Affected`.
+If one route omits a colour, for example, all deliveries that stop there in that colour form one `RecoveryGap`.
 """
 
 from __future__ import annotations

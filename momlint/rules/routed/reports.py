@@ -1,13 +1,7 @@
-"""Build the ``check --explain-transients`` section about loops that occur while brokers switch tables.
+"""Builds two optional sections of the report: ``check --explain-transients`` and ``check --report availability``.
 
-For each failure colour, the section lists the destinations that can loop, with an example cycle. It then gives a
-loop-free order for updating the brokers, or explains why none exists.
-
-Build the ``check --report availability`` table: the probability that each subscription meets its budgets.
-
-Colours are disjoint events in which exactly the listed elements have failed. The lower bound is the total probability
-of the colours in which the message arrives in time, allowing for failover. The upper bound adds the probability of all
-cases that no colour covers.
+The first is about the loops that occur while brokers switch tables. The second gives the probability that each
+subscription meets its budgets.
 """
 
 from __future__ import annotations
@@ -35,7 +29,11 @@ ANY_TOPIC = "(any)"
 
 
 def explain_transients(context: CheckContext) -> Iterator[str]:
-    """Yield the lines of the transient loop section for one topology, without the title."""
+    """Yield the lines of the transient loop section for one topology, without the title.
+
+    For each failure colour, the section lists the destinations that can loop, with an example cycle. It then gives a
+    loop-free order for updating the brokers, or explains why none exists.
+    """
     if not context.topology.colours_declared:
         yield "no failure scenarios are declared, so brokers never switch tables"
         return
@@ -63,6 +61,50 @@ def explain_transients(context: CheckContext) -> Iterator[str]:
         yield f"  towards {context.name(dest)}: {arrow(context.names(replayed(back, index, context.name)))}{remark}"
     assert current_colour is not None
     yield from _order_lines(context, back, failed, current_colour)
+
+
+def explain_availability(context: CheckContext) -> Iterator[str]:
+    """Yield the lines of the availability section for one topology, without the title.
+
+    Colours are disjoint events in which exactly the listed elements have failed. The lower bound is the total
+    probability of the colours in which the message arrives in time, allowing for failover. The upper bound adds the
+    probability of all cases that no colour covers.
+    """
+    topology = context.topology
+    if not context.is_whole("brokers", "links", "routing.tables", "failures.recovery"):
+        yield "unknown: part of the topology could not be read"
+        return
+    availabilities = [
+        *(link.availability for link in topology.links),
+        *(broker.availability for broker in topology.brokers),
+    ]
+    unknown_links = sum(link.availability is None for link in topology.links)
+    unknown_brokers = sum(broker.availability is None for broker in topology.brokers)
+    if unknown_links + unknown_brokers == len(availabilities):
+        yield "no link or broker declares an `availability`, so all are assumed never to fail"
+        return
+    rows, chances = served(context)
+    if context.needs_each_uplink:
+        yield "edges are assumed to use their best uplink, although the topology has `uplinks: one`"
+    if unknown_links or unknown_brokers:
+        yield (
+            f"{counted(unknown_links, 'link')} and {counted(unknown_brokers, 'broker')} without `availability` are "
+            "assumed never to fail"
+        )
+    colours = context.declared_overlay.colours
+    verb = "covers" if colours == 1 else "cover"
+    yield f"{counted(colours, 'failure scenario')} {verb} {_decimal(chances.covered, chances.whole)} of all cases"
+    if not rows:
+        yield "there are no subscriptions"
+        return
+    cells = [("topic", "subscription", "served at least", "at most")]
+    for row in rows:
+        pair = f"{context.name(row.source)} → {context.name(row.dest)}"
+        at_most = _decimal(row.at_most, chances.whole, up=True)
+        cells.append((row.topic, pair, _decimal(row.at_least, chances.whole), at_most))
+    widths = [max(len(cell[column]) for cell in cells) for column in range(4)]
+    for topic, pair, least, most in cells:
+        yield f"{topic:<{widths[0]}}  {pair:<{widths[1]}}  {least:>{widths[2]}}  {most:>{widths[3]}}"
 
 
 def _scenario_title(context: CheckContext, colour: int) -> str:
@@ -125,45 +167,6 @@ class Served(NamedTuple):
     dest: int
     at_least: int
     at_most: int
-
-
-def explain_availability(context: CheckContext) -> Iterator[str]:
-    """Yield the lines of the availability section for one topology, without the title."""
-    topology = context.topology
-    if not context.is_whole("brokers", "links", "routing.tables", "failures.recovery"):
-        yield "unknown: part of the topology could not be read"
-        return
-    availabilities = [
-        *(link.availability for link in topology.links),
-        *(broker.availability for broker in topology.brokers),
-    ]
-    unknown_links = sum(link.availability is None for link in topology.links)
-    unknown_brokers = sum(broker.availability is None for broker in topology.brokers)
-    if unknown_links + unknown_brokers == len(availabilities):
-        yield "no link or broker declares an `availability`, so all are assumed never to fail"
-        return
-    rows, chances = served(context)
-    if context.needs_each_uplink:
-        yield "edges are assumed to use their best uplink, although the topology has `uplinks: one`"
-    if unknown_links or unknown_brokers:
-        yield (
-            f"{counted(unknown_links, 'link')} and {counted(unknown_brokers, 'broker')} without `availability` are "
-            "assumed never to fail"
-        )
-    colours = context.declared_overlay.colours
-    verb = "covers" if colours == 1 else "cover"
-    yield f"{counted(colours, 'failure scenario')} {verb} {_decimal(chances.covered, chances.whole)} of all cases"
-    if not rows:
-        yield "there are no subscriptions"
-        return
-    cells = [("topic", "subscription", "served at least", "at most")]
-    for row in rows:
-        pair = f"{context.name(row.source)} → {context.name(row.dest)}"
-        at_most = _decimal(row.at_most, chances.whole, up=True)
-        cells.append((row.topic, pair, _decimal(row.at_least, chances.whole), at_most))
-    widths = [max(len(cell[column]) for cell in cells) for column in range(4)]
-    for topic, pair, least, most in cells:
-        yield f"{topic:<{widths[0]}}  {pair:<{widths[1]}}  {least:>{widths[2]}}  {most:>{widths[3]}}"
 
 
 def served(context: CheckContext) -> tuple[list[Served], Weights]:

@@ -1,14 +1,13 @@
-"""Group faulty routing entries into root causes: an incorrect route, a broken hop or a broken broker.
-
-`blame` finds the entry behind each failed delivery. Entries that share a broken hop form one cause. If every hop at a
-broker is broken, the broker is the cause. The `find_*` checks turn causes into findings.
-
-A *key* is a failed delivery, packed as ``(colour * n + dest) * n + source``.
-
-Locate the routing entry responsible for each failed delivery.
+"""Finds the root cause of each failed delivery: an incorrect route, a broken hop or a broken broker.
 
 If a message does not arrive, some broker either dropped it or forwarded it to a broker that is no closer to the
-destination. This module finds that broker's entry. `causes` then groups the entries by route, hop or broker.
+destination. `blame` finds that broker's entry. In the line a – b – c, if b returns the messages for c to a, it blames
+the entry of b, although a is on the loop too.
+
+`Causes` then groups the entries. Those that share a broken hop form one cause. If every hop at a broker is broken, the
+broker is the cause. The rules turn causes into findings.
+
+A *key* is a failed delivery, packed as ``(colour * n + dest) * n + source``.
 """
 
 from __future__ import annotations

@@ -1,18 +1,9 @@
-"""MOM305: report routes that are longer than the shortest path.
+"""Reports the routes that deliver every required message on momlint's own path, but are wasteful or unsafe.
 
-MOM306: report routes that loop or drop messages but that no topic uses yet.
-
-MOM307: report routes that deliver only because of the way in which momlint breaks a tie between next hops.
-
-``oslo`` can reach ``riga`` through ``bern`` or ``lima``, at the same cost. The other rules follow ``bern``, which comes
-first in ``brokers``. A real router may choose ``lima``, and the message can be lost there in two ways:
-
-- A static route at ``lima`` returns or drops it. The finding points at that route.
-- ``lima`` has failed, and the brokers keep their routes after a failure. The finding points at ``oslo``.
-
-This rule searches all ties in each colour, which is a failure scenario. It skips the topics that another rule refutes.
-
-MOM308: report the working uplinks over which a route loses messages or exceeds a budget, with ``uplinks: one``.
+MOM305   a route is longer than the shortest path
+MOM306   a route loops or drops messages, but no topic uses it yet
+MOM307   a route delivers only because of the way in which momlint breaks a tie between next hops
+MOM308   with ``uplinks: one``, a working uplink loses messages or exceeds a budget
 """
 
 from __future__ import annotations
@@ -112,6 +103,55 @@ def find_detour(context: CheckContext) -> Iterator[Draft]:
         )
 
 
+def find_latent_fault(context: CheckContext) -> Iterator[Draft]:
+    """Yield one finding per root cause that affects only broker pairs that no topic uses."""
+    if not context.is_whole("brokers", "links", "routing.tables", "failures.recovery"):
+        return
+    for cause in context.causes.latent:
+        yield _latent_fault_draft(context, cause)
+
+
+def find_tie_loses_message(context: CheckContext) -> Iterator[Draft]:
+    """Yield one finding for each static route that a tie makes harmful, and one for all routes that stay fixed.
+
+    ``oslo`` can reach ``riga`` through ``bern`` or ``lima``, at the same cost. The other rules follow ``bern``, which
+    comes first in ``brokers``. A real router may choose ``lima``, and the message can be lost there in two ways:
+
+    - A static route at ``lima`` returns or drops it. The finding points at that route.
+    - ``lima`` has failed, and the brokers keep their routes after a failure. The finding points at ``oslo``.
+
+    This rule searches all ties in each colour, which is a failure scenario. It skips the topics that another rule
+    refutes.
+    """
+    if not context.ties_may_lose or not context.cutting.input_complete or not context.is_whole("routing.tables"):
+        return
+    from momlint.prove.routed.ties import TieSearch
+
+    model, only_loops = context.model, context.checks_only_loops
+    if not only_loops:
+        context = _with_tolerated_failures(context)
+    pairs = context.failover_pairs if only_loops else _unrefuted_pairs(context)
+    ties = TieSearch(model, context.overlay, context.all_colours, only_loops=only_loops).losing_ties(*pairs)
+    by_row: dict[int, list[LosingTie]] = defaultdict(list)
+    for tie in ties:
+        by_row[_blamed_row(context, tie)].append(tie)
+    for row, blamed in sorted(by_row.items()):
+        yield _tie_draft(context, row, blamed)
+
+
+def find_unsafe_uplink(context: CheckContext) -> Iterator[Conclusion]:
+    """Yield one finding for each set of hubs that a failure separates, and one for each exceeded budget."""
+    if checks_uplinks(context):
+        from momlint.rules.routed.uplinks import UplinkFindings
+
+        findings = UplinkFindings(context, context.model, only_loops=context.checks_only_loops)
+        if not context.checks_only_loops:
+            yield SlowestUplink(findings.slowest_ms())
+            findings.record_queries()
+        yield from findings.losses()
+        yield from findings.overruns()
+
+
 def longer_routes(context: CheckContext) -> tuple[NDArray[np.int64], NDArray[np.bool_], NDArray[np.int32]]:
     """Return the destinations that have a detour in normal operation, and two matrices with one row for each.
 
@@ -163,14 +203,6 @@ def _shortest_walk(shortest: _NextHops, source: int, dest: int) -> list[int]:
     return walk
 
 
-def find_latent_fault(context: CheckContext) -> Iterator[Draft]:
-    """Yield one finding per root cause that affects only broker pairs that no topic uses."""
-    if not context.is_whole("brokers", "links", "routing.tables", "failures.recovery"):
-        return
-    for cause in context.causes.latent:
-        yield _latent_fault_draft(context, cause)
-
-
 def _latent_fault_draft(context: CheckContext, cause: RoutingCause) -> Draft:
     keys = cause.latent_array
     witness, walk = context.witness(keys)
@@ -205,24 +237,6 @@ def _latent_fault_draft(context: CheckContext, cause: RoutingCause) -> Draft:
         affected=affected,
         about=latent_of(context, cause),
     )
-
-
-def find_tie_loses_message(context: CheckContext) -> Iterator[Draft]:
-    """Yield one finding for each static route that a tie makes harmful, and one for all routes that stay fixed."""
-    if not context.ties_may_lose or not context.cutting.input_complete or not context.is_whole("routing.tables"):
-        return
-    from momlint.prove.routed.ties import TieSearch
-
-    model, only_loops = context.model, context.checks_only_loops
-    if not only_loops:
-        context = _with_tolerated_failures(context)
-    pairs = context.failover_pairs if only_loops else _unrefuted_pairs(context)
-    ties = TieSearch(model, context.overlay, context.all_colours, only_loops=only_loops).losing_ties(*pairs)
-    by_row: dict[int, list[LosingTie]] = defaultdict(list)
-    for tie in ties:
-        by_row[_blamed_row(context, tie)].append(tie)
-    for row, blamed in sorted(by_row.items()):
-        yield _tie_draft(context, row, blamed)
 
 
 def _with_tolerated_failures(context: CheckContext) -> CheckContext:
@@ -313,24 +327,11 @@ class SlowestUplink(StageValue):
     milliseconds: float
 
 
-def has_uplink_rule(context: CheckContext) -> bool:
+def checks_uplinks(context: CheckContext) -> bool:
     """Return whether some route must hold over several uplinks, and the input that decides this is complete."""
     if not context.needs_each_uplink or not context.cutting.input_complete:
         return False
     return context.is_whole("routing.tables", "groups", "failures.takeover")
-
-
-def find_unsafe_uplink(context: CheckContext) -> Iterator[Conclusion]:
-    """Yield one finding for each set of hubs that a failure separates, and one for each exceeded budget."""
-    if has_uplink_rule(context):
-        from momlint.rules.routed.uplinks import UplinkFindings
-
-        findings = UplinkFindings(context, context.model, only_loops=context.checks_only_loops)
-        if not context.checks_only_loops:
-            yield SlowestUplink(findings.slowest_ms())
-            findings.record_queries()
-        yield from findings.losses()
-        yield from findings.overruns()
 
 
 def only_findings(context: CheckContext) -> Iterator[Draft]:

@@ -23,9 +23,9 @@ if TYPE_CHECKING:
 
     from momlint.findings import Draft
     from momlint.model.topology.resolved import Colour, Tolerate, Topic, Topology
-    from momlint.prove.interface import Request
     from momlint.prove.routed.confirm import QueryRunner
     from momlint.prove.routed.recovery.colours import FailedElements
+    from momlint.rules.interface import Request
     from momlint.rules.protocols.flooding.rules import ConvergenceCheck
 
 #: From this many levels, they share the queries about paths, single points of failure and the proof of delivery.

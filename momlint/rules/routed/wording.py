@@ -1,10 +1,8 @@
-"""Report a wrong default route of a table file once, and not for each destination.
+"""Provides the parts that several findings about faulty routes share: message fragments and subjects.
 
-Provide the message fragments that several checks share.
-
-Identify the routes, hops and brokers that a finding concerns, so that each fault is reported once.
-
-See `momlint.findings.Draft.about`.
+The *subjects* are the routes, hops and brokers that a finding concerns, so that each fault is reported once (see
+`momlint.findings.Draft.about`). `merge_by_route` reports a wrong default route of a table file once, and not for each
+destination.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
-"""Decide routing queries with an SMT solver by searching for traps.
+"""Decides the queries about a routed topology with an SMT solver or NuSMV.
 
-Start with `engine`, which builds the verdict. ``templates/smt/`` holds the encodings, and `encode` and `entries`
-supply their data. `solve` enumerates the failed deliveries, `cutsets` answers fault-tolerance queries, and `witnessed`
-confirms large queries. Importing this package does not import z3, pysmt or jinja2.
+Start with `scripts`, which explains the main encoding. `engine` runs the scripts and builds the verdict, `traps` lists
+the failed deliveries, and `witnesses` confirms large queries. `smv` is the separate engine for NuSMV. Importing this
+package does not import z3, pysmt or jinja2.
 """
 
 from momlint.solvers.routed.engine import SmtEngine, expected_seconds, expected_survey_seconds

@@ -1,12 +1,7 @@
-"""Decide latency and hop budgets with an SMT solver, with one script for each destination that a budget names.
+"""Decides latency and hop budgets with an SMT solver.
 
-`refuted` lets the solver search ``distances.smt2.j2`` and ``budgets.smt2.j2``.
-
-Prove budgets from distances alone, with one script for many routes.
-
-If no arc adds more than 2 ms for each unit of cost, a path of cost 10 takes at most 20 ms. Where a message follows a
-shortest path, a budget of 20 ms therefore holds if no failure raises the distance above 10. The solver need not follow
-any path for that. The test is exact if routing minimises the budget's own measure, and the route stays connected.
+`refuted` lets the solver search two kinds of script. A `DistanceScript` proves the budgets of many routes from
+distances alone (``distances.smt2.j2``). A `BudgetScript` derives the paths to one destination (``budgets.smt2.j2``).
 """
 
 from __future__ import annotations
@@ -35,6 +30,28 @@ if TYPE_CHECKING:
 
 #: The most budgets in one script of distances.
 _PER_SCRIPT = 32
+
+
+def refuted(model: BudgetModel, queries: Sequence[BudgetQuery], solver: str, limits: SolverLimits) -> set[Budget]:
+    """Return the budgets that a path exceeds, or that the distances do not prove. May raise `GaveUp`.
+
+    No script depends on the answer to another, so that workers reach the same resource limits as a single process.
+    """
+    found: set[Budget] = set()
+    open_script = partial(open_session, solver, limits=limits)
+    for budgets, dest in queries:
+        if dest is None:
+            found |= too_far(model, budgets, open_script)
+            continue
+        script = BudgetScript(model, dest, [served for served in model.by_destination[dest] if served[0] in budgets])
+        session, overruns = open_script(script.text()), script.overruns
+        while overruns and (solution := session.find()) is not None:
+            exceeded = {overruns[index].budget for index in solution.true([over.symbol for over in overruns])}
+            found |= exceeded
+            overruns = [over for over in overruns if over.budget not in exceeded]
+            if overruns:
+                session.require(Some([over.symbol for over in overruns]))
+    return found
 
 
 class ScriptArc(NamedTuple):
@@ -380,30 +397,14 @@ def path_queries(model: BudgetModel, asked: Collection[Budget]) -> list[BudgetQu
     return queries
 
 
-def refuted(model: BudgetModel, queries: Sequence[BudgetQuery], solver: str, limits: SolverLimits) -> set[Budget]:
-    """Return the budgets that a path exceeds, or that the distances do not prove. May raise `GaveUp`.
-
-    No script depends on the answer to another, so that workers reach the same resource limits as a single process.
-    """
-    found: set[Budget] = set()
-    open_script = partial(open_session, solver, limits=limits)
-    for budgets, dest in queries:
-        if dest is None:
-            found |= too_far(model, budgets, open_script)
-            continue
-        script = BudgetScript(model, dest, [served for served in model.by_destination[dest] if served[0] in budgets])
-        session, overruns = open_script(script.text()), script.overruns
-        while overruns and (solution := session.find()) is not None:
-            exceeded = {overruns[index].budget for index in solution.true([over.symbol for over in overruns])}
-            found |= exceeded
-            overruns = [over for over in overruns if over.budget not in exceeded]
-            if overruns:
-                session.require(Some([over.symbol for over in overruns]))
-    return found
-
-
 class DistanceScript:
-    """The data of ``distances.smt2.j2``. The messages of its `budgets` must always follow shortest paths."""
+    """The data of ``distances.smt2.j2``. The messages of its `budgets` must always follow shortest paths.
+
+    If no arc adds more than 2 ms for each unit of cost, a path of cost 10 takes at most 20 ms. Where a message follows
+    a shortest path, a budget of 20 ms therefore holds if no failure raises the distance above 10. The solver need not
+    follow any path for that. The test is exact if routing minimises the budget's own measure, and the route stays
+    connected.
+    """
 
     def __init__(self, model: BudgetModel, budgets: Collection[Budget]) -> None:
         self._model = model

@@ -1,18 +1,11 @@
-"""Let a solver check that routers take no path above a limit, in the cases of a proof.
-
-A working path is not enough, because routers take the cheapest paths. Each path of a case needs one of two arguments:
-
-- Its cost bounds the length of every path that costs no more, because no link adds more length for each unit of cost.
-- Its labels show that no path is cheaper, and that no equally cheap one is too long.
-
-Both become rows of ``path_lengths.smt2.j2``, with the costs and latencies of the topology.
-
-Let a solver check proofs by cases (see `momlint.model.routed.queries`), with ``cases.smt2.j2``.
+"""Lets a solver check proofs by cases (see `momlint.model.routed.queries.Case`), with ``cases.smt2.j2``.
 
 The search supplies only cases and paths. This module reads the links, the groups, the failover targets and ``tolerate``
 from the topology. A path that the topology does not have counts as stopped, and a branch without a case as no branch.
 The solver then searches each case for a failure that escapes it. If none does, each failure leads from the first case
 over branches to one with a working path.
+
+For a budget, `CaseLengths` adds the check that routers take no path above a limit.
 """
 
 from __future__ import annotations
@@ -48,8 +41,185 @@ _ANY: Final = -1
 _Limits: TypeAlias = tuple[tuple[int, int], ...]
 
 
+class CaseShapes:
+    """Collects the cases of some proofs about one topology."""
+
+    def __init__(self, topology: Topology) -> None:
+        assert topology.tolerate is not None
+        self._topology = topology
+        self._elements = elements = Elements.of(topology)
+        self._mosts = [[limit.most for limit in case] for case in topology.tolerate.cases]
+        self._limits: list[_Limits] = [()] * len(elements)
+        for number, case in enumerate(topology.tolerate.cases):
+            for position, limit in enumerate(case):
+                for element in elements.pool(limit):
+                    self._limits[element] += ((number, position),)
+        #: The groups of each link and broker, by its element.
+        self._groups: dict[int, list[int]] = defaultdict(list)
+        for group, members in zip(elements.of_kind("group"), elements.groups, strict=True):
+            for member in elements.numbered(*members):
+                self._groups[member].append(group)
+        self._relays = [broker.transit for broker in topology.brokers]
+        self._shapes: dict[_Shape, None] = {}
+
+    def servers(self, home: int, role: Role) -> tuple[int, ...]:
+        """Return the brokers that may serve the clients of a home, in order."""
+        return home, *targets_of(self._topology.takeover, home, role)
+
+    def add(
+        self,
+        ends: RouteEnds,
+        cases: Cases,
+        is_usable: Callable[[FailedIndices, Case, int], bool] | None = None,
+        *,
+        needs_path: bool = True,
+    ) -> None:
+        """Add the cases of a route. `is_usable` may refuse a path of a case, by its number.
+
+        Without `needs_path`, any enclosure that separates the two ends settles a case. Otherwise it must exempt them.
+        """
+        waiting: list[FailedIndices] = [()]
+        seen = set(waiting)
+        while waiting:
+            failure = waiting.pop()
+            case = cases.get(failure, Case())
+            branches = set()
+            for element in set(case.branches).difference(failure):
+                if (larger := tuple(sorted((*failure, element)))) in cases:
+                    branches.add(element)
+                    if larger not in seen:
+                        seen.add(larger)
+                        waiting.append(larger)
+            if ends.needed is not None and all(self._is_down(failure, broker=broker) for broker in ends.needed):
+                continue
+            ways = []
+            for number, path in enumerate(case.paths):
+                if self.is_walk(path) and (is_usable is None or is_usable(failure, case, number)):
+                    parts = [*path.links, *(self._elements.links + broker for broker in path.brokers)]
+                    ways += [(positions, parts) for positions in _positions(ends, path.brokers[0], path.brokers[-1])]
+            if case.enclosure is not None and ends.needed is None:
+                enclosed = self._enclosed(ends, failure, case.enclosure, needs_path=needs_path)
+                ways += [(positions, []) for positions in enclosed]
+            self._add_shape(ends, failure, branches, ways)
+
+    def add_standbys(self, brokers: Sequence[int]) -> None:
+        """Add the claim that no failure stops all of some brokers. Each is like a path that needs only itself."""
+        ways = [((_ANY, _ANY), [self._elements.links + broker]) for broker in brokers]
+        self._add_shape(RouteEnds((), ()), (), (), ways)
+
+    def scripts(self) -> Iterator[list[_Formula]]:
+        """Yield the cases of each script."""
+        shapes = [*self._shapes]
+        for first in range(0, len(shapes), _PER_SCRIPT):
+            yield [_Formula(shape, number, self._mosts) for number, shape in enumerate(shapes[first:][:_PER_SCRIPT])]
+
+    def _add_shape(
+        self,
+        ends: RouteEnds,
+        failure: FailedIndices,
+        branches: Container[int],
+        ways: Sequence[tuple[tuple[int, int], Sequence[int]]],
+    ) -> None:
+        first_broker = self._elements.links
+        parts: list[Sequence[int]] = [[first_broker + broker] for broker in (*ends.sources, *ends.dests)]
+        parts += [members for _, members in ways]
+        if ends.down is not None:
+            parts.append([first_broker + ends.down])
+        stops: dict[int, int] = defaultdict(int)
+        for number, members in enumerate(parts):
+            for member in members:
+                for element in (member, *self._groups.get(member, ())):
+                    stops[element] |= 1 << number
+        limits = self._limits
+        stopped = reduce(or_, (stops.pop(element, 0) for element in failure), 0)
+        # Omit what can neither fail nor matter, so that more cases share a shape.
+        used = Counter(limit for element in failure for limit in limits[element])
+        spent = {(case, position) for (case, position), count in used.items() if count >= self._mosts[case][position]}
+        elements = {(limits[each], bits) for each, bits in stops.items() if each not in branches}
+        may_fail = [(own, bits) for own, bits in elements if not spent.issuperset(own)]
+        unused = _unused_standbys(ends, reduce(or_, (bits for _, bits in may_fail), stopped))
+        others = frozenset((own, kept) for own, bits in may_fail if (kept := bits & ~(stopped | unused)))
+        failed = tuple((own, stopped & ~unused) for own in sorted(limits[element] for element in failure))
+        paths = tuple(positions for positions, _ in ways)
+        self._shapes[_Shape(failed, others, len(ends.sources), len(ends.dests), paths, ends.down is not None)] = None
+
+    def is_walk(self, path: Path) -> bool:
+        """Return whether each link of a path leads to the next broker, and whether its inner brokers relay."""
+        if len(path.links) != len(path.brokers) - 1:
+            return False
+        for number, step in zip(path.links, pairwise(path.brokers), strict=True):
+            link = self._topology.links[number]
+            if step != (link.tail, link.head) and (link.one_way or step != (link.head, link.tail)):
+                return False
+        return all(self._relays[broker] for broker in path.brokers[1:-1])
+
+    def _is_down(self, failure: FailedIndices, *, link: int | None = None, broker: int = 0) -> bool:
+        member = self._elements.links + broker if link is None else link
+        return member in failure or any(group in failure for group in self._groups.get(member, ()))
+
+    def _enclosed(
+        self, ends: RouteEnds, failure: FailedIndices, enclosure: Enclosure, *, needs_path: bool
+    ) -> Iterator[tuple[int, int]]:
+        """Yield the positions of the servers for which an enclosure settles the route."""
+        near, far = (ends.sources, ends.dests) if enclosure.is_source else (ends.dests, ends.sources)
+        inside, beyond = set(enclosure.brokers), set()
+        for broker in inside:
+            for neighbour, link in self._neighbours[enclosure.is_source][broker]:
+                if not (self._is_down(failure, link=link) or self._is_down(failure, broker=neighbour)):
+                    beyond.add(neighbour)
+        if any(self._relays[broker] for broker in beyond - inside):
+            return
+        unprotected = self._topology.unprotected
+        is_cut_off = all(broker in unprotected for broker in inside) and bool(near) and near[0] in unprotected
+        if needs_path:
+            others = [_ANY] if is_cut_off else []
+        else:
+            others = [position for position, broker in enumerate(far) if broker not in inside | beyond]
+        for position, broker in enumerate(near):
+            if broker in inside:
+                yield from ((position, other) if enclosure.is_source else (other, position) for other in others)
+
+    @cached_property
+    def _neighbours(self) -> Mapping[bool, Mapping[int, list[tuple[int, int]]]]:
+        """Map True to the neighbours that each broker sends to, with the links, and False to those that send to it."""
+        heads, tails = defaultdict(list), defaultdict(list)
+        for number, link in enumerate(self._topology.links):
+            for tail, head in ((link.tail, link.head), (link.head, link.tail))[: 1 if link.one_way else 2]:
+                heads[tail].append((head, number))
+                tails[head].append((tail, number))
+        return {True: heads, False: tails}
+
+
+def cut_shapes(claim: CutClaim) -> CaseShapes:
+    """Return the cases that a claim needs. A route that the proof omits gets a case without any path."""
+    shapes = CaseShapes(claim.topology)
+    for brokers in claim.standbys:
+        shapes.add_standbys(brokers)
+    sources, dests = claim.sources, claim.dests
+    for backbone in claim.proof.backbones:
+        is_joined = np.isin(sources, [*backbone.senders]) & np.isin(dests, [*backbone.receivers])
+        _add_members(shapes, claim.topology, backbone)
+        for home in np.flatnonzero(np.bincount(sources[is_joined])).tolist():
+            shapes.add(_ends(shapes, claim, home, None, backbone.members), backbone.senders[home])
+        for home in np.flatnonzero(np.bincount(dests[is_joined])).tolist():
+            shapes.add(_ends(shapes, claim, None, home, backbone.members), backbone.receivers[home])
+        sources, dests = sources[~is_joined], dests[~is_joined]
+    for route in zip(sources.tolist(), dests.tolist(), strict=True):
+        shapes.add(_ends(shapes, claim, *route), claim.proof.routes.get(route, {}))
+    return shapes
+
+
 class CaseLengths:
-    """The `shapes` and the `rows` of some claims."""
+    """The `shapes` and the `rows` of some claims.
+
+    A working path is not enough, because routers take the cheapest paths. Each path of a case needs one of two
+    arguments:
+
+    - Its cost bounds the length of every path that costs no more, because no link adds more length for each unit of cost.
+    - Its labels show that no path is cheaper, and that no equally cheap one is too long.
+
+    Both become rows of ``path_lengths.smt2.j2``, with the costs and latencies of the topology.
+    """
 
     def __init__(self, model: BudgetModel, claims: Iterable[LengthClaim]) -> None:
         check_stubs(model)
@@ -209,155 +379,6 @@ class _Formula:
             self.working.append(conjunction(terms))
 
 
-class CaseShapes:
-    """Collects the cases of some proofs about one topology."""
-
-    def __init__(self, topology: Topology) -> None:
-        assert topology.tolerate is not None
-        self._topology = topology
-        self._elements = elements = Elements.of(topology)
-        self._mosts = [[limit.most for limit in case] for case in topology.tolerate.cases]
-        self._limits: list[_Limits] = [()] * len(elements)
-        for number, case in enumerate(topology.tolerate.cases):
-            for position, limit in enumerate(case):
-                for element in elements.pool(limit):
-                    self._limits[element] += ((number, position),)
-        #: The groups of each link and broker, by its element.
-        self._groups: dict[int, list[int]] = defaultdict(list)
-        for group, members in zip(elements.of_kind("group"), elements.groups, strict=True):
-            for member in elements.numbered(*members):
-                self._groups[member].append(group)
-        self._relays = [broker.transit for broker in topology.brokers]
-        self._shapes: dict[_Shape, None] = {}
-
-    def servers(self, home: int, role: Role) -> tuple[int, ...]:
-        """Return the brokers that may serve the clients of a home, in order."""
-        return home, *targets_of(self._topology.takeover, home, role)
-
-    def add(
-        self,
-        ends: RouteEnds,
-        cases: Cases,
-        is_usable: Callable[[FailedIndices, Case, int], bool] | None = None,
-        *,
-        needs_path: bool = True,
-    ) -> None:
-        """Add the cases of a route. `is_usable` may refuse a path of a case, by its number.
-
-        Without `needs_path`, any enclosure that separates the two ends settles a case. Otherwise it must exempt them.
-        """
-        waiting: list[FailedIndices] = [()]
-        seen = set(waiting)
-        while waiting:
-            failure = waiting.pop()
-            case = cases.get(failure, Case())
-            branches = set()
-            for element in set(case.branches).difference(failure):
-                if (larger := tuple(sorted((*failure, element)))) in cases:
-                    branches.add(element)
-                    if larger not in seen:
-                        seen.add(larger)
-                        waiting.append(larger)
-            if ends.needed is not None and all(self._is_down(failure, broker=broker) for broker in ends.needed):
-                continue
-            ways = []
-            for number, path in enumerate(case.paths):
-                if self.is_walk(path) and (is_usable is None or is_usable(failure, case, number)):
-                    parts = [*path.links, *(self._elements.links + broker for broker in path.brokers)]
-                    ways += [(positions, parts) for positions in _positions(ends, path.brokers[0], path.brokers[-1])]
-            if case.enclosure is not None and ends.needed is None:
-                enclosed = self._enclosed(ends, failure, case.enclosure, needs_path=needs_path)
-                ways += [(positions, []) for positions in enclosed]
-            self._add_shape(ends, failure, branches, ways)
-
-    def add_standbys(self, brokers: Sequence[int]) -> None:
-        """Add the claim that no failure stops all of some brokers. Each is like a path that needs only itself."""
-        ways = [((_ANY, _ANY), [self._elements.links + broker]) for broker in brokers]
-        self._add_shape(RouteEnds((), ()), (), (), ways)
-
-    def scripts(self) -> Iterator[list[_Formula]]:
-        """Yield the cases of each script."""
-        shapes = [*self._shapes]
-        for first in range(0, len(shapes), _PER_SCRIPT):
-            yield [_Formula(shape, number, self._mosts) for number, shape in enumerate(shapes[first:][:_PER_SCRIPT])]
-
-    def _add_shape(
-        self,
-        ends: RouteEnds,
-        failure: FailedIndices,
-        branches: Container[int],
-        ways: Sequence[tuple[tuple[int, int], Sequence[int]]],
-    ) -> None:
-        first_broker = self._elements.links
-        parts: list[Sequence[int]] = [[first_broker + broker] for broker in (*ends.sources, *ends.dests)]
-        parts += [members for _, members in ways]
-        if ends.down is not None:
-            parts.append([first_broker + ends.down])
-        stops: dict[int, int] = defaultdict(int)
-        for number, members in enumerate(parts):
-            for member in members:
-                for element in (member, *self._groups.get(member, ())):
-                    stops[element] |= 1 << number
-        limits = self._limits
-        stopped = reduce(or_, (stops.pop(element, 0) for element in failure), 0)
-        # Omit what can neither fail nor matter, so that more cases share a shape.
-        used = Counter(limit for element in failure for limit in limits[element])
-        spent = {(case, position) for (case, position), count in used.items() if count >= self._mosts[case][position]}
-        elements = {(limits[each], bits) for each, bits in stops.items() if each not in branches}
-        may_fail = [(own, bits) for own, bits in elements if not spent.issuperset(own)]
-        unused = _unused_standbys(ends, reduce(or_, (bits for _, bits in may_fail), stopped))
-        others = frozenset((own, kept) for own, bits in may_fail if (kept := bits & ~(stopped | unused)))
-        failed = tuple((own, stopped & ~unused) for own in sorted(limits[element] for element in failure))
-        paths = tuple(positions for positions, _ in ways)
-        self._shapes[_Shape(failed, others, len(ends.sources), len(ends.dests), paths, ends.down is not None)] = None
-
-    def is_walk(self, path: Path) -> bool:
-        """Return whether each link of a path leads to the next broker, and whether its inner brokers relay."""
-        if len(path.links) != len(path.brokers) - 1:
-            return False
-        for number, step in zip(path.links, pairwise(path.brokers), strict=True):
-            link = self._topology.links[number]
-            if step != (link.tail, link.head) and (link.one_way or step != (link.head, link.tail)):
-                return False
-        return all(self._relays[broker] for broker in path.brokers[1:-1])
-
-    def _is_down(self, failure: FailedIndices, *, link: int | None = None, broker: int = 0) -> bool:
-        member = self._elements.links + broker if link is None else link
-        return member in failure or any(group in failure for group in self._groups.get(member, ()))
-
-    def _enclosed(
-        self, ends: RouteEnds, failure: FailedIndices, enclosure: Enclosure, *, needs_path: bool
-    ) -> Iterator[tuple[int, int]]:
-        """Yield the positions of the servers for which an enclosure settles the route."""
-        near, far = (ends.sources, ends.dests) if enclosure.is_source else (ends.dests, ends.sources)
-        inside, beyond = set(enclosure.brokers), set()
-        for broker in inside:
-            for neighbour, link in self._neighbours[enclosure.is_source][broker]:
-                if not (self._is_down(failure, link=link) or self._is_down(failure, broker=neighbour)):
-                    beyond.add(neighbour)
-        if any(self._relays[broker] for broker in beyond - inside):
-            return
-        unprotected = self._topology.unprotected
-        is_cut_off = all(broker in unprotected for broker in inside) and bool(near) and near[0] in unprotected
-        if needs_path:
-            others = [_ANY] if is_cut_off else []
-        else:
-            others = [position for position, broker in enumerate(far) if broker not in inside | beyond]
-        for position, broker in enumerate(near):
-            if broker in inside:
-                yield from ((position, other) if enclosure.is_source else (other, position) for other in others)
-
-    @cached_property
-    def _neighbours(self) -> Mapping[bool, Mapping[int, list[tuple[int, int]]]]:
-        """Map True to the neighbours that each broker sends to, with the links, and False to those that send to it."""
-        heads, tails = defaultdict(list), defaultdict(list)
-        for number, link in enumerate(self._topology.links):
-            for tail, head in ((link.tail, link.head), (link.head, link.tail))[: 1 if link.one_way else 2]:
-                heads[tail].append((head, number))
-                tails[head].append((tail, number))
-        return {True: heads, False: tails}
-
-
 def _unused_standbys(ends: RouteEnds, may_stop: int) -> int:
     """Return a bit for each broker that follows one which keeps working. `may_stop` has the parts that need not."""
     unused = 0
@@ -375,25 +396,6 @@ def _positions(ends: RouteEnds, source: int, dest: int) -> list[tuple[int, int]]
             return []
         positions.append(brokers.index(end) if brokers else _ANY)
     return [(positions[0], positions[1])]
-
-
-def cut_shapes(claim: CutClaim) -> CaseShapes:
-    """Return the cases that a claim needs. A route that the proof omits gets a case without any path."""
-    shapes = CaseShapes(claim.topology)
-    for brokers in claim.standbys:
-        shapes.add_standbys(brokers)
-    sources, dests = claim.sources, claim.dests
-    for backbone in claim.proof.backbones:
-        is_joined = np.isin(sources, [*backbone.senders]) & np.isin(dests, [*backbone.receivers])
-        _add_members(shapes, claim.topology, backbone)
-        for home in np.flatnonzero(np.bincount(sources[is_joined])).tolist():
-            shapes.add(_ends(shapes, claim, home, None, backbone.members), backbone.senders[home])
-        for home in np.flatnonzero(np.bincount(dests[is_joined])).tolist():
-            shapes.add(_ends(shapes, claim, None, home, backbone.members), backbone.receivers[home])
-        sources, dests = sources[~is_joined], dests[~is_joined]
-    for route in zip(sources.tolist(), dests.tolist(), strict=True):
-        shapes.add(_ends(shapes, claim, *route), claim.proof.routes.get(route, {}))
-    return shapes
 
 
 def _ends(

@@ -1,25 +1,18 @@
-"""Write the scripts of ``momlint render --to smt2`` in which the solver derives the paths itself.
+"""Lets an SMT solver derive delivery from the topology, without the graph engine's next hops, failover or reductions.
 
-They cover what the scripts over the overlay's next hops lack: budgets, ties and the other uplinks.
+    first_fault       searches for a lost message, to confirm a proof of delivery
+    losing_failures   selects the tolerated failures that break static routes, if they are too many to list
+    is_refuted        searches for an uplink that loses a topic's messages or exceeds its budget
+    derived_scripts   gives ``momlint render --to smt2`` the scripts for budgets, ties and the other uplinks
 
-Let the solver select the tolerated failures in which static routes lose messages, if they are too many to list.
+For `first_fault`, one script shows that each required route has a path. That settles the destinations whose messages
+always take shortest working paths. Each other destination gets a script that derives its next hops, as the scripts of
+the budgets do.
 
-For one destination, the solver names a failure and a route that it loses although a path works. The graph engine
-replays that route, removes the parts of the failure that the loss does not need, and finds the other routes that the
-rest loses. The solver is then asked about the remaining routes, until it proves that no failure loses one.
+The search of the uplinks divides the destinations in the same way. The solver chooses the failure, the route and both
+uplinks. Its scripts read only the model's arcs, and share no code with `momlint.prove.routed.uplinks`.
 
 A *route* is a pair of homes: the brokers of a publisher and a subscriber before any failover.
-
-Let an SMT solver search for an uplink that loses a topic's messages or exceeds its budget.
-
-The solver chooses the failure, the route and both uplinks, and derives the paths. The scripts read only the model's
-arcs, and share no code with `momlint.analysers.routed.uplinks`. One script covers all destinations whose messages take
-shortest paths. Each other destination gets a script that derives its next hops, as those of the budgets do.
-
-Let an SMT solver derive delivery from the topology, without the graph engine's next hops, failover or reductions.
-
-One script shows that each required route has a path. That settles the destinations whose messages always take shortest
-working paths. Each other destination gets a script that derives its next hops, as the scripts of the budgets do.
 """
 
 from __future__ import annotations
@@ -51,6 +44,57 @@ if TYPE_CHECKING:
 Demand: TypeAlias = tuple[Sequence[int], Sequence[int]]
 #: The homes of the publishers of each subscriber that one destination may serve.
 Senders: TypeAlias = Mapping[Server, Set[int]]
+
+
+def first_fault(model: BudgetModel, standbys: Iterable[Sequence[int]], solver: str, limits: SolverLimits) -> str | None:
+    """Describe a counterexample to delivery, or return None if there is none. May raise `GaveUp`.
+
+    The scripts share the resource limit equally.
+    """
+    check_stubs(model)
+    demands = demands_of(model.topology)
+    scripts: list[SeparationScript | LossScript] = [SeparationScript(model, demands, standbys)]
+    scripts += loss_scripts(model, demands)
+    limits = replace(limits, rlimit=max(limits.rlimit // len(scripts), 1))
+    for script in scripts:
+        session = open_session(solver, script.text(), limits)
+        if (solution := session.find()) is not None:
+            causes = script.scenarios.failing
+            chosen = ", ".join(causes[index] for index in solution.true(causes))
+            return f"smt alone finds {script.subject}, with {chosen or 'no failure'}"
+    return None
+
+
+def losing_failures(script: LostRoutesScript, session: SolverSession, replays: Replays) -> Iterator[Failure]:
+    """Yield failures until each route that some tolerated failure loses is lost in one of them.
+
+    Raises `GaveUp`, or `ReplayError` if the graph engine does not lose a route that the solver names.
+
+    For one destination, the solver names a failure and a route that it loses although a path works. The graph engine
+    replays that route, removes the parts of the failure that the loss does not need, and finds the other routes that
+    the rest loses. The solver is then asked about the remaining routes, until it proves that no failure loses one.
+    """
+    causes = script.scenarios.failing
+    remaining = list(script.routes)
+    if session.find(Some([script.symbol(route) for route in remaining])) is None:
+        return
+    # A loss on momlint's own next hops is an error, so it goes before one that needs another tie.
+    for replay, assumed in ((replays.own_ties, ["own_ties"]), (replays.any_tie, [])):
+        while remaining:
+            symbols = [script.symbol(route) for route in remaining]
+            solution = session.find(Every([Some(symbols), *assumed]))
+            if solution is None:
+                break
+            route = remaining[solution.true(symbols)[0]]
+            failure = replay.smallest(route, [script.scenarios.stops[causes[index]] for index in solution.true(causes)])
+            yield failure
+            lost = replay.lost(remaining, failure)
+            remaining = [other for other in remaining if other not in lost]
+
+
+def is_refuted(model: BudgetModel, query: UplinkQuery, solver: str, limits: SolverLimits) -> bool:
+    """Return whether the solver finds a counterexample. May raise `GaveUp`."""
+    return any(open_session(solver, script, limits).find() is not None for script in _scripts(model, query))
 
 
 def derived_scripts(model: BudgetModel, dests: Container[int]) -> Iterator[str]:
@@ -175,29 +219,6 @@ class Replays(NamedTuple):
     any_tie: RouteReplay
 
 
-def losing_failures(script: LostRoutesScript, session: SolverSession, replays: Replays) -> Iterator[Failure]:
-    """Yield failures until each route that some tolerated failure loses is lost in one of them.
-
-    Raises `GaveUp`, or `ReplayError` if the graph engine does not lose a route that the solver names.
-    """
-    causes = script.scenarios.failing
-    remaining = list(script.routes)
-    if session.find(Some([script.symbol(route) for route in remaining])) is None:
-        return
-    # A loss on momlint's own next hops is an error, so it goes before one that needs another tie.
-    for replay, assumed in ((replays.own_ties, ["own_ties"]), (replays.any_tie, [])):
-        while remaining:
-            symbols = [script.symbol(route) for route in remaining]
-            solution = session.find(Every([Some(symbols), *assumed]))
-            if solution is None:
-                break
-            route = remaining[solution.true(symbols)[0]]
-            failure = replay.smallest(route, [script.scenarios.stops[causes[index]] for index in solution.true(causes)])
-            yield failure
-            lost = replay.lost(remaining, failure)
-            remaining = [other for other in remaining if other not in lost]
-
-
 class ScriptEnd(NamedTuple):
     """A broker at a hub, with the term that it serves clients there. The step between the two adds `length`."""
 
@@ -270,11 +291,6 @@ def queries_of(model: BudgetModel, goals: Sequence[UplinkGoal]) -> dict[UplinkQu
         budget = None if goal.budget is None else goal.budget._replace(topic=first)
         queries.setdefault(UplinkQuery(topic.publishers, topic.subscribers, budget), []).append(goal)
     return queries
-
-
-def is_refuted(model: BudgetModel, query: UplinkQuery, solver: str, limits: SolverLimits) -> bool:
-    """Return whether the solver finds a counterexample. May raise `GaveUp`."""
-    return any(open_session(solver, script, limits).find() is not None for script in _scripts(model, query))
 
 
 def _scripts(model: BudgetModel, query: UplinkQuery) -> Iterator[str]:
@@ -381,22 +397,3 @@ def loss_scripts(model: BudgetModel, demands: Iterable[Demand]) -> Iterator[Loss
     """Yield a script for each of `senders_by_destination`."""
     for dest, senders in senders_by_destination(model, demands).items():
         yield LossScript(model, dest, senders)
-
-
-def first_fault(model: BudgetModel, standbys: Iterable[Sequence[int]], solver: str, limits: SolverLimits) -> str | None:
-    """Describe a counterexample to delivery, or return None if there is none. May raise `GaveUp`.
-
-    The scripts share the resource limit equally.
-    """
-    check_stubs(model)
-    demands = demands_of(model.topology)
-    scripts: list[SeparationScript | LossScript] = [SeparationScript(model, demands, standbys)]
-    scripts += loss_scripts(model, demands)
-    limits = replace(limits, rlimit=max(limits.rlimit // len(scripts), 1))
-    for script in scripts:
-        session = open_session(solver, script.text(), limits)
-        if (solution := session.find()) is not None:
-            causes = script.scenarios.failing
-            chosen = ", ".join(causes[index] for index in solution.true(causes))
-            return f"smt alone finds {script.subject}, with {chosen or 'no failure'}"
-    return None

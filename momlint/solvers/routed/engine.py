@@ -1,15 +1,11 @@
-"""Run the SMT scripts of a routing query and combine their results into one verdict.
+"""The SMT engine, which runs the scripts of a routed query and combines their results into one verdict.
 
-Estimate the SMT engine's running time, so that `--engine smt` can divide a query among workers.
+Asked whether a's messages reach c, `SmtEngine.decide` has the solver search for a *trap*: a set of brokers that a
+message cannot leave. If there is none, the query is proved. `survey` finds the single failures that disconnect required
+pairs, with ``cut.smt2.j2`` and one colour for each.
 
-Find the single failures that disconnect required broker pairs, with ``cut.smt2.j2`` and one colour for each.
-
-Derive the disconnected pairs of an overlay with non-transit brokers from the connected parts of its core.
-
-The solver checks the parts of the core, whose links are two-way. A leaf sends into each part to which it has a working
-link, and receives from each part that has one to it. A source is connected to a destination if it has a link to it, or
-sends into a part from which the destination receives. This module shares no code with the graph engine, whose answers
-it confirms.
+The ``expected_`` functions estimate running times. ``--engine smt`` divides a query among workers by them, and a
+confirmation skips the searches that would be too slow.
 """
 
 from __future__ import annotations
@@ -93,31 +89,6 @@ _ENOUGH = 10.0
 
 
 Opener: TypeAlias = "Callable[[CutScript], SolverSession]"
-
-
-class SolverWorkers(Protocol):
-    """The workers to which an engine hands the parts of a query. A method returns None if the query is too small."""
-
-    def confirm(self, engine: PartSolver, overlay: Overlay, question: RoutingQuery) -> InParts[Verdict] | None:
-        """Decide a query with an engine that checks witnesses. Raises `WrongWitness` if it refuses one."""
-        ...
-
-    def confirm_survey(
-        self, engine: PartSolver, overlay: Overlay, elements: Elements, asked: Sequence[int]
-    ) -> InParts[Survey] | None:
-        """Like `confirm`, for the single points of failure."""
-        ...
-
-    def budgets(
-        self, model: BudgetModel, queries: Sequence[BudgetQuery], solver: str, limits: SolverLimits, seconds: float
-    ) -> InParts[set[Budget]] | None:
-        """Run budget queries that are expected to take `seconds` of CPU time."""
-        ...
-
-
-def rlimit_of(seconds: float) -> int:
-    """Convert seconds to z3 resource units."""
-    return int(seconds * RLIMIT_PER_SECOND)
 
 
 class SmtEngine:
@@ -347,6 +318,31 @@ class SmtEngine:
         return open_session(self._solver, bare(n, section), limits, most_true=True)
 
 
+class SolverWorkers(Protocol):
+    """The workers to which an engine hands the parts of a query. A method returns None if the query is too small."""
+
+    def confirm(self, engine: PartSolver, overlay: Overlay, question: RoutingQuery) -> InParts[Verdict] | None:
+        """Decide a query with an engine that checks witnesses. Raises `WrongWitness` if it refuses one."""
+        ...
+
+    def confirm_survey(
+        self, engine: PartSolver, overlay: Overlay, elements: Elements, asked: Sequence[int]
+    ) -> InParts[Survey] | None:
+        """Like `confirm`, for the single points of failure."""
+        ...
+
+    def budgets(
+        self, model: BudgetModel, queries: Sequence[BudgetQuery], solver: str, limits: SolverLimits, seconds: float
+    ) -> InParts[set[Budget]] | None:
+        """Run budget queries that are expected to take `seconds` of CPU time."""
+        ...
+
+
+def rlimit_of(seconds: float) -> int:
+    """Convert seconds to z3 resource units."""
+    return int(seconds * RLIMIT_PER_SECOND)
+
+
 def expected_seconds(overlay: Overlay, question: RoutingQuery) -> float:
     """Estimate the CPU seconds of `SmtEngine.decide`, excluding the imports of z3 and jinja2.
 
@@ -505,7 +501,13 @@ def survey(
 
 
 class LeafAttachments:
-    """The links of the leaves, and some broker `pairs`. `normal` gives the core's parts without a failure."""
+    """The links of the leaves, and some broker `pairs`. `normal` gives the core's parts without a failure.
+
+    The solver checks the parts of the core, whose links are two-way. A leaf sends into each part to which it has a
+    working link, and receives from each part that has one to it. A source is connected to a destination if it has a
+    link to it, or sends into a part from which the destination receives. This module shares no code with the graph
+    engine, whose answers it confirms.
+    """
 
     def __init__(self, overlay: Overlay, pairs: Iterable[tuple[int, int]], normal: NDArray[np.int64]) -> None:
         assert overlay.transit is not None

@@ -1,28 +1,11 @@
-"""Let the solver decide whether an unprotected end is cut off, with ``_core_paths.smt2.j2``.
-
-An end that reaches the core has a path there, and the solver must choose its arcs. It enters or starts at each broker
-at most once, and leaves each broker that it enters. The arcs from a start therefore form no cycle, and end in the core.
-
-Encode connectivity over two-way links with one SMT variable per fragment of a spanning forest.
-
-The links of the forest that work in a colour join its brokers into a few fragments. Only the links between different
-fragments need a clause, so a single failure costs a few lines instead of a copy of the network.
-
-Define the data that the solver templates read: `PathScript` for routing tables and `CutScript` for connectivity.
+"""Defines the data that the SMT templates read: `PathScript` for routing tables, `CutScript` for connectivity.
 
 The solver searches for a set of brokers that a message cannot leave. Its Boolean variables are named by a prefix and an
 id: ``b3`` means that broker 3 is in the set, and ``a3`` that it is also up. ``x3`` selects colour 3, and ``d3`` selects
 destination 3. ``k0`` and ``m0`` are bits of the selected colour's and destination's number.
 
-Encode which uplink each edge uses, for the scripts that derive next hops with ``uplinks: one``.
-
-An edge passes over its uplinks in order. It keeps the first that works and that it prefers, or else the last that
-works. The solver chooses the preferences, so it can select any working uplink.
-
-Encode the choice of a failure scenario for ``_scenarios.smt2.j2``.
-
-The solver sets at most one *selector*: ``colour_2`` for a declared colour, or ``case_0`` for a case of ``tolerate``.
-Within a case it sets *picks* such as ``pick_0_link_7``. Without a selector, nothing has failed.
+The scripts in which the solver derives the paths share three further parts. `ScenarioChoice` lets it choose a failure,
+`UplinkChoice` an uplink for each edge, and `CorePaths` decides whether an unprotected end is cut off.
 """
 
 from __future__ import annotations
@@ -45,111 +28,6 @@ if TYPE_CHECKING:
 
     from momlint.model.routed.overlay import Overlay
     from momlint.model.topology.takeover import Role
-
-
-class CorePaths:
-    """The paths between the `unprotected` brokers and the core, on one `side` of a route.
-
-    Each of the `arcs` is (tail, head, the term that it is down), and `relays` has a flag for each broker.
-
-    - `steps`: the symbol of each arc that a path may take, with the term that it is down.
-    - `brokers`: for each unprotected broker, the symbols that start or enter there, and those that leave it.
-    """
-
-    def __init__(
-        self,
-        side: Literal["sends", "receives"],
-        arcs: Iterable[tuple[int, int, str]],
-        relays: Sequence[bool],
-        unprotected: Set[int],
-    ) -> None:
-        self._side = side
-        self._unprotected = unprotected
-        self.steps: list[tuple[str, str]] = []
-        entering: dict[int, list[str]] = defaultdict(list)
-        leaving: dict[int, list[str]] = defaultdict(list)
-        for tail, head, is_down in arcs:
-            # A subscriber's path is followed backwards.
-            near, far = (tail, head) if side == "sends" else (head, tail)
-            if near in unprotected and relays[far]:
-                symbol = f"{side}_over_{len(self.steps)}"
-                self.steps.append((symbol, is_down))
-                leaving[near].append(symbol)
-                entering[far].append(symbol)
-        self.brokers = [([self.joined(broker), *entering[broker]], leaving[broker]) for broker in sorted(unprotected)]
-
-    def joined(self, broker: int) -> str:
-        """Return a term that can be true unless a broker is unprotected and cut off."""
-        return f"{self._side}_{broker}" if broker in self._unprotected else "true"
-
-
-def core_paths(
-    arcs: Sequence[tuple[int, int, str]], relays: Sequence[bool], unprotected: Set[int]
-) -> tuple[CorePaths, CorePaths]:
-    """Return the paths from the unprotected publishers to the core, and those to the unprotected subscribers."""
-    return CorePaths("sends", arcs, relays, unprotected), CorePaths("receives", arcs, relays, unprotected)
-
-
-class Fragments:
-    """The fragments of some colours. Each has the number ``colour index * n + its topmost broker``.
-
-    - `of`: int64[colours, n], the fragment of each broker. A failed broker is a fragment without links.
-    - `tail`, `head`: int64, the distinct pairs of fragments that a live link joins.
-    """
-
-    def __init__(self, overlay: Overlay, colours: NDArray[np.integer]) -> None:
-        one_direction = overlay.arc_tail < overlay.arc_head
-        tail, head, link = (
-            overlay.arc_tail[one_direction],
-            overlay.arc_head[one_direction],
-            overlay.arc_link[one_direction],
-        )
-        # These arrays have one column per colour. `top` holds the topmost broker of each broker's fragment.
-        down = np.ascontiguousarray(overlay.failed_broker[colours].T)
-        dead = np.ascontiguousarray(overlay.failed_link[colours].T)[link] | down[tail] | down[head]
-        top = np.repeat(np.arange(overlay.n, dtype=np.int32)[:, None], len(colours), axis=1)
-        for parent, child, edge in _forest(overlay.n, tail.tolist(), head.tolist()):
-            np.copyto(top[child], top[parent], where=~dead[edge])
-        self.of = Packing(overlay.n).pack(np.arange(len(colours))[:, None], top.T)
-        edges, index = np.nonzero((top[tail] != top[head]) & ~dead)
-        ends = self.of[index, tail[edges]], self.of[index, head[edges]]
-        pairs = Packing(self.of.size)
-        self.tail, self.head = pairs.split(distinct(pairs.pack(np.minimum(*ends), np.maximum(*ends))))
-
-
-def _forest(n: int, tails: list[int], heads: list[int]) -> list[tuple[int, int, int]]:
-    """Return the (parent, child, edge) triples of a breadth-first forest, parents first."""
-    neighbours: list[list[tuple[int, int]]] = [[] for _ in range(n)]
-    for edge, (tail, head) in enumerate(zip(tails, heads, strict=True)):
-        neighbours[tail].append((head, edge))
-        neighbours[head].append((tail, edge))
-    seen, triples = [False] * n, []
-    for root in range(n):
-        if seen[root]:
-            continue
-        seen[root] = True
-        queue = [root]
-        for parent in queue:
-            for child, edge in neighbours[parent]:
-                if not seen[child]:
-                    seen[child] = True
-                    queue.append(child)
-                    triples.append((parent, child, edge))
-    return triples
-
-
-class ScriptHop(NamedTuple):
-    """A hop between two brokers, with the destinations that use it (`guard`) and the colours that do not (`but`).
-
-    Both are SMT-LIB text. `guard` is empty for a single destination. `but` (`` x3 x7``) is empty if the hop always
-    applies. `colour` is set for a hop that a failure changes, and None for a normal hop.
-    """
-
-    tail: int
-    head: int
-    guard: str = ""
-    but: str = ""
-    colour: int | None = None
 
 
 @dataclass(frozen=True)
@@ -290,23 +168,18 @@ class PathScript:
         ]
 
 
-@dataclass(frozen=True, slots=True)
-class ScriptMoves:
-    """The next hops of a solver script, as int64 arrays.
+class ScriptHop(NamedTuple):
+    """A hop between two brokers, with the destinations that use it (`guard`) and the colours that do not (`but`).
 
-    Colours index `PathScript.colours`, and destinations index `PathScript.dests`. There are K colours and n brokers.
-
-    - `base`: [destinations, n], the next hop over an existing arc, or -1.
-    - `disabled`: ascending keys ``(j * n + u) * K + colour`` that disable the base hop from u to destination j.
-    - `delta_*`: the colour-specific hops over live arcs, sorted by destination.
+    Both are SMT-LIB text. `guard` is empty for a single destination. `but` (`` x3 x7``) is empty if the hop always
+    applies. `colour` is set for a hop that a failure changes, and None for a normal hop.
     """
 
-    base: NDArray[np.int64]
-    disabled: NDArray[np.int64]
-    delta_dest: NDArray[np.int64]
-    delta_colour: NDArray[np.int64]
-    delta_loc: NDArray[np.int64]
-    delta_hop: NDArray[np.int64]
+    tail: int
+    head: int
+    guard: str = ""
+    but: str = ""
+    colour: int | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -407,6 +280,123 @@ class CutScript:
         ]
 
 
+class CorePaths:
+    """The paths between the `unprotected` brokers and the core, on one `side` of a route.
+
+    Each of the `arcs` is (tail, head, the term that it is down), and `relays` has a flag for each broker.
+
+    - `steps`: the symbol of each arc that a path may take, with the term that it is down.
+    - `brokers`: for each unprotected broker, the symbols that start or enter there, and those that leave it.
+
+    An end that reaches the core has a path there, and the solver must choose its arcs. It enters or starts at each
+    broker at most once, and leaves each broker that it enters. The arcs from a start therefore form no cycle, and end
+    in the core.
+    """
+
+    def __init__(
+        self,
+        side: Literal["sends", "receives"],
+        arcs: Iterable[tuple[int, int, str]],
+        relays: Sequence[bool],
+        unprotected: Set[int],
+    ) -> None:
+        self._side = side
+        self._unprotected = unprotected
+        self.steps: list[tuple[str, str]] = []
+        entering: dict[int, list[str]] = defaultdict(list)
+        leaving: dict[int, list[str]] = defaultdict(list)
+        for tail, head, is_down in arcs:
+            # A subscriber's path is followed backwards.
+            near, far = (tail, head) if side == "sends" else (head, tail)
+            if near in unprotected and relays[far]:
+                symbol = f"{side}_over_{len(self.steps)}"
+                self.steps.append((symbol, is_down))
+                leaving[near].append(symbol)
+                entering[far].append(symbol)
+        self.brokers = [([self.joined(broker), *entering[broker]], leaving[broker]) for broker in sorted(unprotected)]
+
+    def joined(self, broker: int) -> str:
+        """Return a term that can be true unless a broker is unprotected and cut off."""
+        return f"{self._side}_{broker}" if broker in self._unprotected else "true"
+
+
+def core_paths(
+    arcs: Sequence[tuple[int, int, str]], relays: Sequence[bool], unprotected: Set[int]
+) -> tuple[CorePaths, CorePaths]:
+    """Return the paths from the unprotected publishers to the core, and those to the unprotected subscribers."""
+    return CorePaths("sends", arcs, relays, unprotected), CorePaths("receives", arcs, relays, unprotected)
+
+
+class Fragments:
+    """The fragments of some colours. Each has the number ``colour index * n + its topmost broker``.
+
+    - `of`: int64[colours, n], the fragment of each broker. A failed broker is a fragment without links.
+    - `tail`, `head`: int64, the distinct pairs of fragments that a live link joins.
+
+    The links of the forest that work in a colour join its brokers into a few fragments. Only the links between
+    different fragments need a clause, so a single failure costs a few lines instead of a copy of the network.
+    """
+
+    def __init__(self, overlay: Overlay, colours: NDArray[np.integer]) -> None:
+        one_direction = overlay.arc_tail < overlay.arc_head
+        tail, head, link = (
+            overlay.arc_tail[one_direction],
+            overlay.arc_head[one_direction],
+            overlay.arc_link[one_direction],
+        )
+        # These arrays have one column per colour. `top` holds the topmost broker of each broker's fragment.
+        down = np.ascontiguousarray(overlay.failed_broker[colours].T)
+        dead = np.ascontiguousarray(overlay.failed_link[colours].T)[link] | down[tail] | down[head]
+        top = np.repeat(np.arange(overlay.n, dtype=np.int32)[:, None], len(colours), axis=1)
+        for parent, child, edge in _forest(overlay.n, tail.tolist(), head.tolist()):
+            np.copyto(top[child], top[parent], where=~dead[edge])
+        self.of = Packing(overlay.n).pack(np.arange(len(colours))[:, None], top.T)
+        edges, index = np.nonzero((top[tail] != top[head]) & ~dead)
+        ends = self.of[index, tail[edges]], self.of[index, head[edges]]
+        pairs = Packing(self.of.size)
+        self.tail, self.head = pairs.split(distinct(pairs.pack(np.minimum(*ends), np.maximum(*ends))))
+
+
+def _forest(n: int, tails: list[int], heads: list[int]) -> list[tuple[int, int, int]]:
+    """Return the (parent, child, edge) triples of a breadth-first forest, parents first."""
+    neighbours: list[list[tuple[int, int]]] = [[] for _ in range(n)]
+    for edge, (tail, head) in enumerate(zip(tails, heads, strict=True)):
+        neighbours[tail].append((head, edge))
+        neighbours[head].append((tail, edge))
+    seen, triples = [False] * n, []
+    for root in range(n):
+        if seen[root]:
+            continue
+        seen[root] = True
+        queue = [root]
+        for parent in queue:
+            for child, edge in neighbours[parent]:
+                if not seen[child]:
+                    seen[child] = True
+                    queue.append(child)
+                    triples.append((parent, child, edge))
+    return triples
+
+
+@dataclass(frozen=True, slots=True)
+class ScriptMoves:
+    """The next hops of a solver script, as int64 arrays.
+
+    Colours index `PathScript.colours`, and destinations index `PathScript.dests`. There are K colours and n brokers.
+
+    - `base`: [destinations, n], the next hop over an existing arc, or -1.
+    - `disabled`: ascending keys ``(j * n + u) * K + colour`` that disable the base hop from u to destination j.
+    - `delta_*`: the colour-specific hops over live arcs, sorted by destination.
+    """
+
+    base: NDArray[np.int64]
+    disabled: NDArray[np.int64]
+    delta_dest: NDArray[np.int64]
+    delta_colour: NDArray[np.int64]
+    delta_loc: NDArray[np.int64]
+    delta_hop: NDArray[np.int64]
+
+
 @dataclass(frozen=True, slots=True)
 class BinaryChoice:
     """A binary encoding that lets the solver choose at most one symbol. `literals` holds each symbol's bit pattern."""
@@ -458,7 +448,11 @@ def colour_lists(keys: NDArray[np.int64], colours: Sequence[int], count: int) ->
 
 
 class UplinkChoice:
-    """The uplinks of some edges. Without `any_uplink`, an edge uses all links to the hub of its first working one."""
+    """The uplinks of some edges. Without `any_uplink`, an edge uses all links to the hub of its first working one.
+
+    An edge passes over its uplinks in order. It keeps the first that works and that it prefers, or else the last that
+    works. The solver chooses the preferences, so it can select any working uplink.
+    """
 
     def __init__(self, model: BudgetModel, scenarios: ScenarioChoice, *, any_uplink: bool) -> None:
         self._model = model
@@ -516,6 +510,9 @@ class ScenarioChoice:
     - `excluded`: the selectors of the planned colours that only other service levels tolerate.
     - `failing`: the selectors and picks that fail anything. `stops` holds what each of them fails.
     - `counters`: lists of symbols, each with the most that may be true.
+
+    The solver sets at most one *selector*: ``colour_2`` for a declared colour, or ``case_0`` for a case of
+    ``tolerate``. Within a case it sets *picks* such as ``pick_0_link_7``. Without a selector, nothing has failed.
     """
 
     def __init__(self, model: BudgetModel, links: Collection[int], brokers: Collection[int]) -> None:

@@ -1,12 +1,10 @@
-"""Decide arrival queries with NuSMV and replay its counterexamples.
-
-Render a broker network as NuSMV models. jinja2 is imported on first use.
+"""Renders a routed network as NuSMV models, and decides arrival queries with NuSMV. jinja2 is imported on first use.
 
 `render_overlay` and `render_addresses` model the path of one message: ``loc`` moves from ``src`` towards ``dest`` in a
 fixed ``colour`` (failure scenario). `render_takeover` models the failover of clients. An *end* is a publisher or
 subscriber, and its *adopter* is the failover target of its home.
 
-Write `ForwardingRules` as NuSMV expressions.
+`SmvEngine` runs such a model and replays its counterexamples.
 """
 
 from __future__ import annotations

@@ -1,16 +1,10 @@
-"""List all failed deliveries by repeatedly asking an SMT solver for a trap.
+"""Lists all failed deliveries by repeatedly asking an SMT solver for a trap: brokers that a message cannot leave.
 
 `failing` selects one of three searches, by the kind of script. `script_data` explains the solver's variables. The
 *plain* colours are those that change nothing in a script.
 
 Querying each colour and destination separately would return the same trap thousands of times. Each trap is therefore
 tested directly in all other colours before it is blocked. The solver's final unsat proves that the list is complete.
-
-Translate faulty routing entries into failed deliveries. `entries` defines the terms, and has the example.
-
-There, the override of ``b`` in ``red`` is faulty. The normal hop of ``a`` leads to it, and ``red`` leaves that hop
-alone. The delivery from ``a`` in ``red`` therefore fails. A delivery is the integer
-``(colour * n + destination) * n + source``, for n brokers.
 """
 
 from __future__ import annotations
@@ -43,6 +37,22 @@ _REPEATED = "the solver returned the same answer twice; please report it with th
 _Set = int
 
 
+def failing(
+    n: int, section: EntryGraph | PathScript | CutScript, session: SolverSession
+) -> Iterator[NDArray[np.int64]]:
+    """Yield the failed deliveries as one unordered array per solver answer. May raise `GaveUp`.
+
+    Each delivery is encoded as ``(colour * n + dest) * n + source``.
+    """
+    if isinstance(section, EntryGraph):
+        yield from never_arriving(section, session)
+        return
+    answers: Iterator[Sequence[Trapped | Disconnected]]
+    answers = disconnected_pairs(section, session) if isinstance(section, CutScript) else trapped(section, session)
+    for answer in answers:
+        yield np.concatenate([_keys(n, group) for group in answer])
+
+
 class Trapped(NamedTuple):
     """The ids of sources whose messages never reach `dest` in any of `colours`."""
 
@@ -70,22 +80,6 @@ def _members(brokers: _Set) -> list[int]:
     """Return the brokers in a set in ascending order."""
     text = bin(brokers)[:1:-1]  # lowest bit first, without the "0b"
     return [i for i, bit in enumerate(text) if bit == "1"]
-
-
-def failing(
-    n: int, section: EntryGraph | PathScript | CutScript, session: SolverSession
-) -> Iterator[NDArray[np.int64]]:
-    """Yield the failed deliveries as one unordered array per solver answer. May raise `GaveUp`.
-
-    Each delivery is encoded as ``(colour * n + dest) * n + source``.
-    """
-    if isinstance(section, EntryGraph):
-        yield from never_arriving(section, session)
-        return
-    answers: Iterator[Sequence[Trapped | Disconnected]]
-    answers = disconnected_pairs(section, session) if isinstance(section, CutScript) else trapped(section, session)
-    for answer in answers:
-        yield np.concatenate([_keys(n, group) for group in answer])
 
 
 def _keys(n: int, group: Trapped | Disconnected) -> NDArray[np.int64]:
@@ -404,7 +398,12 @@ class _CutSearch:
 
 
 class EntryDeliveries:
-    """Finds the deliveries that some entries of a graph decide."""
+    """Finds the deliveries that some entries of a graph decide.
+
+    In the example of `momlint.solvers.routed.scripts`, the override of ``b`` in ``red`` is faulty. The normal hop of
+    ``a`` leads to it, and ``red`` leaves that hop alone. The delivery from ``a`` in ``red`` therefore fails. A delivery
+    is the integer ``(colour * n + destination) * n + source``, for n brokers.
+    """
 
     def __init__(self, graph: EntryGraph) -> None:
         self._graph = graph

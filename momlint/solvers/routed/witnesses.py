@@ -7,8 +7,8 @@ and the verdict follows from them.
 The solver searches by itself unless the sizes of a query predict that this would more than double the run. Each hop
 count must follow from the next entry's. No live link may join two parts, and no closed set may split one. A wrong
 witness cannot pass, but the encoder is trusted. The solver always searches under `--engine smt`, and for connectivity
-with one-way links between transit brokers. `leaves` extends the parts to the other brokers, and the
-witness of the budgets comes from `LongestPaths`.
+with one-way links between transit brokers. `LeafAttachments` extends the parts to the other brokers, and the witness of
+the budgets comes from `WitnessedBudgets`.
 """
 
 from __future__ import annotations

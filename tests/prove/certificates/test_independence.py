@@ -14,8 +14,9 @@ import pytest
 from tests.support.paths import CHECKOUT
 from tests.support.timing import HANG_SECONDS
 
-FOLDER = CHECKOUT / "momlint" / "analysers" / "routed" / "certificate"
-CHECKER = ("form", "given", "verify")
+FOLDER = CHECKOUT / "momlint" / "prove" / "certificates" / "routed"
+PACKAGE = "momlint.prove.certificates.routed"
+CHECKER = ("costs", "form", "inputs")
 
 
 @pytest.mark.slow
@@ -24,7 +25,7 @@ def test_the_checker_loads_few_modules() -> None:
     code = """
 import sys
 before = set(sys.modules)
-import momlint.prove.certificates.routed.checker
+import momlint.prove.certificates.routed.costs
 loaded = {name for name in set(sys.modules) - before}
 print(sorted(name for name in loaded if name.partition(".")[0] == "momlint"))
 print(sorted({name.partition(".")[0] for name in loaded} - set(sys.stdlib_module_names) - {"momlint", "numpy"}))
@@ -35,12 +36,10 @@ print(sorted({name.partition(".")[0] for name in loaded} - set(sys.stdlib_module
     momlint, others = done.stdout.splitlines()
     assert ast.literal_eval(momlint) == [
         "momlint",
-        "momlint.analysers",
-        "momlint.analysers.routed",
-        "momlint.prove.certificates.routed.form",
-        "momlint.prove.certificates.routed.form",
-        "momlint.prove.certificates.routed.checker",
-        "momlint.prove.certificates.routed.checker",
+        "momlint.prove",
+        "momlint.prove.certificates",
+        PACKAGE,
+        *(f"{PACKAGE}.{name}" for name in CHECKER),
         "momlint.version",
     ]
     assert [name for name in ast.literal_eval(others) if not name.startswith("_")] == []
@@ -64,10 +63,10 @@ def test_the_checker_imports_only_allowed_modules() -> None:
             for module in modules:
                 assert module is not None
                 allowed = {*sys.stdlib_module_names, "numpy"}
-                assert module.partition(".")[0] in allowed or module in {
-                    "momlint.prove.certificates.routed.form",
-                    "momlint.prove.certificates.routed.checker",
-                }, (name, module)
+                assert module.partition(".")[0] in allowed or module in {f"{PACKAGE}.form", f"{PACKAGE}.inputs"}, (
+                    name,
+                    module,
+                )
                 assert "importlib" not in module
 
 
@@ -84,8 +83,7 @@ import sys
 from momlint.cli import main
 assert main(["verify", {certificate!r}]) == 0
 print([name for name in sys.modules if name.startswith((
-    "momlint.prove.routed.graph.engine", "momlint.solvers.routed", "momlint.analysers.routed.checks",
-    "momlint.rules.routed.stages", "momlint.analysers.routed.overlay", "momlint.analysers.routed.recovery",
+    "momlint.prove.routed", "momlint.solvers.routed", "momlint.rules.routed", "momlint.model.routed",
     "momlint.prove.certificates.routed.making", "rustworkx", "networkx", "z3", "pysmt"))])
 """
     done = subprocess.run(
@@ -115,4 +113,4 @@ def lines_of_code(path: Path) -> int:
 
 
 def test_the_checker_is_short() -> None:
-    assert lines_of_code(FOLDER / "verify.py") < 90
+    assert lines_of_code(FOLDER / "costs.py") < 90

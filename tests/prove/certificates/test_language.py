@@ -14,7 +14,7 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from momlint.prove.certificates.routed import checker as given_module
+from momlint.prove.certificates.routed import inputs
 from tests.prove.certificates.altering import PLANNED, changed
 from tests.prove.certificates.models import decode, random_model
 from tests.support.budget import SCALE
@@ -214,7 +214,7 @@ def test_tolerated_failures_without_recovery_routes(folder: Path, run: Run) -> N
 
 def test_too_many_tolerated_failures(folder: Path, run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     (folder / "square.yaml").write_text(CASES["tolerated failures without a scenario"].text)
-    monkeypatch.setattr(given_module, "_MAX_TOLERATED", 4)  # there are 5, including the no-failure state
+    monkeypatch.setattr(inputs, "_MAX_TOLERATED", 4)  # there are 5, including the no-failure state
     assert run("check", "-q", "--certificate", "proof.cert", "square.yaml").code == 0
     expected = (
         f"messages arrive for 1 broker pair{SMALLEST}; not covered: tolerated states without a scenario (too many)"

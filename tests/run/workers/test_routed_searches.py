@@ -168,12 +168,12 @@ def test_the_driver_repeats_a_lost_part_of_the_proofs():
 @pytest.mark.parametrize(
     ("module", "function", "expected"),
     [
-        ("budgets.paths", "_add_longest", {"near": "holds", "far": "undecided", "plain": "holds"}),
-        ("diagnosis.latencies", "_worst", {"near": "undecided", "far": "undecided", "plain": "holds"}),
+        ("budgets.paths", "_longest_path", {"near": "holds", "far": "undecided", "plain": "holds"}),
+        ("timing", "_worst", {"near": "undecided", "far": "undecided", "plain": "holds"}),
     ],
 )
 def test_a_time_limit_leaves_only_unfinished_budgets_undecided(monkeypatch, module, function, expected):
-    owner = import_module(f"momlint.analysers.routed.{module}")
+    owner = import_module(f"momlint.prove.routed.{module}")
     original = getattr(owner, function)
 
     def expiring(*arguments):

@@ -1,0 +1,1 @@
+"""Creates and checks the certificates of bridged topologies. Start with `loops`."""

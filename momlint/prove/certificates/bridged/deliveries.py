@@ -1,24 +1,12 @@
-"""Checks a claim that the stores at the ends of required routes survive ``machines``, ``zones`` or ``drains``.
-
-For each of these keys, the record lists the stores, the members of their clusters, and the assumptions. The checker
-reads the placement rules from the files, and searches the permitted placements again.
-
-Checks a proof of required delivery for `momlint verify`.
+"""Checks a proof of required delivery for `momlint verify`.
 
 The proof lists paths that together carry every topic from each publisher to each subscriber. A path is a list of arc
-numbers. The checker counts only the messages that a path certainly carries, so
-it may refuse a true claim but accepts no false one. A client has only one link to a broker, so a path omits
-that link, and the checker adds it from the files.
+numbers. The checker counts only the messages that a path certainly carries, so it may refuse a true claim but accepts
+no false one. A client has only one link to a broker, so a path omits that link, and the checker adds it from the files.
 
 Two kinds of run-time choice need further paths. At a *fork*, a broker gives a message to one of several links, so the
 proof needs a path for each alternative. An address such as a load balancer may lead to any of several brokers, so the
 proof needs paths for each such *pick*.
-
-Checks a proof that the stores at the ends of required routes stay writable when cluster members fail.
-
-For each store, the record lists its number of copies, the
-number that a write needs, and the most that a declared failure removes. The checker computes all three from the files
-again, without the code that searches for failures.
 """
 
 from __future__ import annotations
@@ -32,8 +20,8 @@ from momlint.base.errors import TooLarge
 from momlint.model.bridged.clients import EndNodes
 from momlint.model.bridged.filters import Pattern, Tokens, exactly
 from momlint.model.bridged.forks import Fork
-from momlint.model.bridged.form import Arc, BridgedNetwork
-from momlint.model.bridged.picks import picks_of, with_every_end
+from momlint.model.bridged.network import Arc, BridgedNetwork
+from momlint.model.bridged.address_choices import picks_of, with_every_end
 from momlint.model.bridged.requirements import Requirement, Subscriber, queue_filters, requirements_of, unchanged
 from momlint.prove.certificates.bridged.loops import ALL_TOPICS, PrefixedTopics, TopicAlgebra, Unproved
 
@@ -41,6 +29,17 @@ from momlint.prove.certificates.bridged.loops import ALL_TOPICS, PrefixedTopics,
 _MAX_FORKS = 100
 #: It tries at most this many combinations of picked addresses for one route.
 _MAX_PICKS = 10_000
+
+
+def check_deliveries(net: BridgedNetwork, deliveries: object) -> int:
+    """Check the paths of each topic in a record, and return the number of routes that they prove. Raises `Unproved`."""
+    requirements = {requirement.topic.name: requirement for requirement in requirements_of(net)}
+    if not isinstance(deliveries, dict) or not deliveries.keys() <= requirements.keys():
+        raise Unproved("the record's `deliveries` do not name requirements of the topology")
+    checker = PathChecker(net)
+    for name, paths in deliveries.items():
+        checker.check(requirements[name], paths)
+    return sum(requirements[name].stated_routes for name in deliveries)
 
 
 class _Messages(NamedTuple):
@@ -54,17 +53,6 @@ class _Messages(NamedTuple):
     slack: float = math.inf
     #: The brokers that forwarded on demand. The path to that subscription must avoid them.
     askers: frozenset[int] = frozenset()
-
-
-def check_deliveries(net: BridgedNetwork, deliveries: object) -> int:
-    """Check the paths of each topic in a record, and return the number of routes that they prove. Raises `Unproved`."""
-    requirements = {requirement.topic.name: requirement for requirement in requirements_of(net)}
-    if not isinstance(deliveries, dict) or not deliveries.keys() <= requirements.keys():
-        raise Unproved("the record's `deliveries` do not name requirements of the topology")
-    checker = PathChecker(net)
-    for name, paths in deliveries.items():
-        checker.check(requirements[name], paths)
-    return sum(requirements[name].stated_routes for name in deliveries)
 
 
 class PathChecker:

@@ -1,19 +1,13 @@
 """Checks a proof of loop freedom for `momlint verify`.
 
-The proof gives each forwarding step (see `steps`) a rank, which is a natural number. Every step must have a higher rank
-than each step that can follow it. A rank cannot fall forever, so every message stops.
+The proof gives each forwarding step a rank, which is a natural number. Every step must have a higher rank than each
+step that can follow it. A rank cannot fall forever, so every message stops. In the line a → b → c, the step to b may
+have the rank 1, and the step to c the rank 0.
 
-Lists the forwarding steps of a bridged topology, which a proof of loop freedom ranks.
-
-A *state* describes messages at a broker, and a *step* forwards them over one link to another state. Every endless
-message path ends in an endless sequence of these steps. The list may contain steps that never happen, because it
-ignores demand-based forwarding and the ``once`` guard. Its order is part of the certificate format.
-
-Represents sets of topic names for the certificate checker, and applies a link's filters and rewrites to them.
-
-A topic is a tuple of tokens: its levels, or its characters if the `Language` is ``glued``. A set has a known prefix and
-conditions on the remaining tokens. For example, the topics that match ``a/b/#`` but not ``a/b/c`` have the prefix
-``a/b`` and one condition for each filter.
+`steps_of` lists the steps. A *state* describes messages at a broker, and a *step* forwards them over one link to
+another state. Every endless message path ends in an endless sequence of these steps. The list may contain steps that
+never happen, because it ignores demand-based forwarding and the ``once`` guard. Its order is part of the certificate
+format.
 """
 
 from __future__ import annotations
@@ -27,8 +21,8 @@ from typing import Any, Literal, NamedTuple, TypeAlias
 
 from momlint.base.errors import TooLarge
 from momlint.model.bridged.filters import Language, Pattern, Tokens, begins, exactly
-from momlint.model.bridged.form import Arc, BridgedNetwork
 from momlint.model.bridged.link_filters import ArcFilter
+from momlint.model.bridged.network import Arc, BridgedNetwork
 
 #: What a state records: the broker, also the topics, or also the hop counts and visited brokers.
 Detail: TypeAlias = Literal["brokers", "topics", "history"]
@@ -94,7 +88,12 @@ class _Condition(NamedTuple):
 
 
 class PrefixedTopics(NamedTuple):
-    """The topics that start with `prefix` and whose remaining tokens meet all `conditions`."""
+    """The topics that start with `prefix` and whose remaining tokens meet all `conditions`.
+
+    A topic is a tuple of tokens: its levels, or its characters if the `Language` is ``glued``. A set has a known prefix
+    and conditions on the remaining tokens. For example, the topics that match ``a/b/#`` but not ``a/b/c`` have the
+    prefix ``a/b`` and one condition for each filter.
+    """
 
     prefix: Tokens = ()
     conditions: frozenset[_Condition] = frozenset()

@@ -1,7 +1,7 @@
 """Finds the ranks that prove loop freedom, for a new certificate.
 
-The rank of a forwarding step (see `steps`) is the length of the longest path that can follow it. `checking` verifies
-the ranks, and does not trust this module.
+The rank of a forwarding step is the length of the longest path that can follow it. `loops.check_proof` verifies the
+ranks, and does not trust this module.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from momlint.base.errors import TooLarge
-from momlint.model.bridged.form import BridgedNetwork
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.prove.certificates.bridged.loops import DETAILS, Group, RankedStep, Unproved, steps_of
 
 

@@ -1,3 +1,13 @@
+"""Checks a proof that the stores at the ends of required routes stay writable when cluster members fail.
+
+For each store, the record lists its number of copies, the number that a write needs, and the most that a declared
+failure removes. The checker computes all three from the files again, without the code that searches for failures.
+
+`check_domains` checks the claim that the stores survive ``machines``, ``zones`` or ``drains``. For each of these keys,
+the record lists the stores, the members of their clusters, and the assumptions. The checker reads the placement rules
+from the files, and searches the permitted placements again.
+"""
+
 from __future__ import annotations
 
 from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
@@ -6,7 +16,7 @@ from itertools import combinations, product
 from typing import Any, NamedTuple
 
 from momlint.base.errors import TooLarge
-from momlint.model.bridged.form import BridgedNetwork
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.requirements import requirements_of
 from momlint.model.bridged.stores import ClusterStore, RequiredStores
 from momlint.model.facts.stores import Cluster, Store
@@ -17,12 +27,27 @@ from momlint.prove.certificates.bridged.loops import Unproved
 from momlint.prove.stores.domains import DomainOutage, DomainResult, domain_outages, judge_store
 
 
-def proved_domains(net: BridgedNetwork, keys: Collection[str]) -> dict[str, dict[str, object]]:
-    """Return the claim for each key of ``tolerate`` that a store of some requirements survives. Raises `Unproved`."""
-    outages = domain_outages(net.topology.tolerate)
-    stores = required_stores(net, keys) if outages else []
-    claims = {outage.key: _claim(net.topology, stores, outage) for outage in outages}
-    return {key: claim for key, claim in claims.items() if claim["stores"]}
+def check_stores(net: BridgedNetwork, record: Mapping[str, Any]) -> None:
+    """Raise `Unproved` unless the files give each store of a record the stated members and enough copies."""
+    stores = record.get("stores", [])
+    if not isinstance(stores, list):
+        raise Unproved("the record has no valid `stores`")
+    counts = _counts(net, record.get("deliveries", {})) if stores else {}
+    clusters = set()
+    for name, stated in map(_entry, stores):
+        subject = f"the {name.noun} `{name.name}` of `{name.cluster}`"
+        count = counts.pop(name, None)
+        if count is None:
+            raise Unproved(f"the files do not show that a covered requirement needs {subject}, or how it is copied")
+        if not count.is_enough:
+            left = max(count.copies - count.lost, 0)
+            raise Unproved(f"{subject} may keep {left} of {count.copies} copies, and a write needs {count.needs}")
+        # A record may overstate the loss, as one does that was written without regard to racks.
+        if count != stated._replace(lost=min(stated.lost, count.lost)) or not stated.is_enough:
+            raise Unproved(f"the record's numbers for {subject} differ from those in the files")
+        clusters.add(name.cluster)
+    if record.get("members", {}) != members_by_cluster(net.topology, clusters):
+        raise Unproved("the record's `members` differ from those in the files")
 
 
 def check_domains(net: BridgedNetwork, record: Mapping[str, Any]) -> None:
@@ -37,6 +62,14 @@ def check_domains(net: BridgedNetwork, record: Mapping[str, Any]) -> None:
         for field in {**proved[key], **claim}:
             if claim.get(field) != proved[key].get(field):
                 raise Unproved(f"the files do not give the `{field}` that the record states for `{key}`")
+
+
+def proved_domains(net: BridgedNetwork, keys: Collection[str]) -> dict[str, dict[str, object]]:
+    """Return the claim for each key of ``tolerate`` that a store of some requirements survives. Raises `Unproved`."""
+    outages = domain_outages(net.topology.tolerate)
+    stores = required_stores(net, keys) if outages else []
+    claims = {outage.key: _claim(net.topology, stores, outage) for outage in outages}
+    return {key: claim for key, claim in claims.items() if claim["stores"]}
 
 
 def _claim(topology: Topology, stores: Sequence[ClusterStore], outage: DomainOutage) -> dict[str, object]:
@@ -89,29 +122,6 @@ def proved_stores(net: BridgedNetwork, keys: Collection[str]) -> dict[str, objec
         return {}
     members = members_by_cluster(net.topology, {name.cluster for name in counts})
     return {"members": members, "stores": [[*name, *count] for name, count in counts.items()]}
-
-
-def check_stores(net: BridgedNetwork, record: Mapping[str, Any]) -> None:
-    """Raise `Unproved` unless the files give each store of a record the stated members and enough copies."""
-    stores = record.get("stores", [])
-    if not isinstance(stores, list):
-        raise Unproved("the record has no valid `stores`")
-    counts = _counts(net, record.get("deliveries", {})) if stores else {}
-    clusters = set()
-    for name, stated in map(_entry, stores):
-        subject = f"the {name.noun} `{name.name}` of `{name.cluster}`"
-        count = counts.pop(name, None)
-        if count is None:
-            raise Unproved(f"the files do not show that a covered requirement needs {subject}, or how it is copied")
-        if not count.is_enough:
-            left = max(count.copies - count.lost, 0)
-            raise Unproved(f"{subject} may keep {left} of {count.copies} copies, and a write needs {count.needs}")
-        # A record may overstate the loss, as one does that was written without regard to racks.
-        if count != stated._replace(lost=min(stated.lost, count.lost)) or not stated.is_enough:
-            raise Unproved(f"the record's numbers for {subject} differ from those in the files")
-        clusters.add(name.cluster)
-    if record.get("members", {}) != members_by_cluster(net.topology, clusters):
-        raise Unproved("the record's `members` differ from those in the files")
 
 
 def _entry(entry: object) -> tuple[_Name, _Count]:

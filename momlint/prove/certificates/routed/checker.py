@@ -1,33 +1,6 @@
 """Checks the claims of one record against a routed topology.
 
 `form` describes the records. A *state* is one set of failed links and brokers, and the *intact* state has none.
-
-Check the path costs in a certificate with exact arithmetic.
-
-The checker computes no paths. It shares no code with the engines, the planner or their overlay. A message for broker d
-may use a live arc that leads to d or to a transit broker. In one failure state, let D(v) be the potential (the
-remaining cost) of broker v for d, w(v, u) the cost of the cheapest usable arc to u, and f(v) the next hop. For every v
-≠ d, the checker tests these claims:
-
-* Delivery: D(d) = 0 and D(v) = w(v, f(v)) + D(f(v)). Costs are positive, so D falls with every hop and the message
-  reaches d without a loop. For computed next hops, D(v) = min over u of w(v, u) + D(u).
-* Disconnection: v is marked `CUT`, and so is every broker that a usable arc reaches from v. No path leaves the marked
-  brokers, and d is not marked.
-* Shortest paths, if claimed: D(v) ≤ w(v, u) + D(u) for every usable arc, and every broker has a potential or is
-  disconnected.
-* The tie-break, if claimed: f(v) is the smallest u with D(v) = w(v, u) + D(u).
-
-Each condition involves only one broker and its neighbours. The base is checked once, without failures. Each state then
-rechecks the cells next to a changed potential, a changed next hop or a failed link, and the cells that failed the base
-check. Time grows with the differences between states. Memory grows with brokers² and the certificate's size.
-
-Extract the certificate checker's input: links with integer costs, failures, required pairs and next hops.
-
-This module reads only the resolved topology. It uses none of the code that builds overlays or plans routes, so a bug
-there cannot mislead the checker.
-
-With N brokers, a *cell* is ``destination * N + broker``: the index of one routing entry. A *state* is one set of failed
-links and brokers. Each colour is a state.
 """
 
 from __future__ import annotations

@@ -1,3 +1,23 @@
+"""Checks the path costs in a certificate with exact arithmetic.
+
+The checker computes no paths. It shares no code with the engines, the planner or their overlay. A message for broker d
+may use a live arc that leads to d or to a transit broker. In one failure state, let D(v) be the potential (the
+remaining cost) of broker v for d, w(v, u) the cost of the cheapest usable arc to u, and f(v) the next hop. For every v
+≠ d, the checker tests these claims:
+
+* Delivery: D(d) = 0 and D(v) = w(v, f(v)) + D(f(v)). Costs are positive, so D falls with every hop and the message
+  reaches d without a loop. For computed next hops, D(v) = min over u of w(v, u) + D(u).
+* Disconnection: v is marked `CUT`, and so is every broker that a usable arc reaches from v. No path leaves the marked
+  brokers, and d is not marked.
+* Shortest paths, if claimed: D(v) ≤ w(v, u) + D(u) for every usable arc, and every broker has a potential or is
+  disconnected.
+* The tie-break, if claimed: f(v) is the smallest u with D(v) = w(v, u) + D(u).
+
+Each condition involves only one broker and its neighbours. The base is checked once, without failures. Each state then
+rechecks the cells next to a changed potential, a changed next hop or a failed link, and the cells that failed the base
+check. Time grows with the differences between states. Memory grows with brokers² and the certificate's size.
+"""
+
 from __future__ import annotations
 
 from collections.abc import Iterable

@@ -1,14 +1,4 @@
-"""Create and verify certificates: proofs of a passing check that a small independent program can confirm.
-
-Start with `verify`, which checks the claims and explains why they prove delivery. `given` extracts its input from a
-topology. `form` defines the file format, `make` builds the record for a topology, and `claims` checks a whole record.
-This module imports none of them, so the checker can be loaded on its own.
-
-A certificate proves delivery. It also claims that the paths are shortest, and that ties follow the order of
-``brokers``, if that holds for every broker in every scenario. With ``after_failure: heal``, these two claims about
-tables concern only normal operation. The checker refuses ambiguous rows.
-
-Read and write the certificate file format.
+"""Reads and writes the certificate file format.
 
 A certificate consists of JSON lines: a header, one *record* per topology, and the SHA-256 of all preceding bytes. The
 digest detects accidental damage; the checker detects false claims. A record looks like this:
@@ -22,8 +12,8 @@ File names are relative to the certificate's folder. A list of numbers is stored
 compact and deterministic, and unlike compression it cannot expand into a huge input.
 
 Version 1 also has a *legacy* record, which earlier releases wrote. It has only the `LEGACY_CLAIMS` and covers only the
-declared colours. If there are none, it covers the no-failure state and counts that as one colour. Any further change
-to the format needs a new version number.
+declared colours. If there are none, it covers the no-failure state and counts that as one colour. Any further change to
+the format needs a new version number.
 """
 
 from __future__ import annotations

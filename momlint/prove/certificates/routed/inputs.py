@@ -1,3 +1,12 @@
+"""Extracts the certificate checker's input: links with integer costs, failures, required pairs and next hops.
+
+This module reads only the resolved topology. It uses none of the code that builds overlays or plans routes, so a bug
+there cannot mislead the checker.
+
+With N brokers, a *cell* is ``destination * N + broker``: the index of one routing entry. A *state* is one set of failed
+links and brokers. Each colour is a state.
+"""
+
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence

@@ -1,7 +1,6 @@
-"""Build certificate records from the path costs of a topology.
+"""Builds certificate records from the path costs of a topology.
 
-This module may use all of `momlint.analysers.routed.overlay`. The independent checker verifies each record before it is
-written.
+This module may use the overlay and all searches. The independent checker verifies each record before it is written.
 """
 
 from __future__ import annotations
@@ -114,7 +113,7 @@ def _claims(topology: Topology, overlay: Overlay, covered: NDArray[np.bool_]) ->
     if needs_hops:
         overlay = only_entries(with_routes(overlay, *np.nonzero(covered)), covered)
     best, healed = _distances(overlay, covered, solved, with_hops=needs_hops)
-    # Choose the costs that the record needs. `claims.check_record` lists the cases.
+    # Choose the costs that the record needs. `check_record` lists the cases.
     distances, walks = None, None
     everywhere = True
     if topology.recovery_rows is not None:

@@ -1,22 +1,15 @@
-"""Measure the routes of all budgets, if brokers compute shortest paths after each failure.
+"""Measures the routes of all budgets, if brokers compute shortest paths after each failure.
 
-The search reads neither the next hops nor the colours of the overlay. `twins` groups the routes, `failures` selects
-the failures of one route, `routing` finds its paths, and `lengths` measures them.
+Suppose that a → b → d takes 3 ms, and that any one link may fail. Only the failures of a–b and b–d can change that
+path, so the search measures the route in these two and in normal operation. It reads neither the next hops nor the
+colours of the overlay.
 
-Measure single routes in each scenario that can change their paths, here or on workers.
+    RouteSearch    groups the routes of twins, and keeps the worst lengths of each topic
+    RouteMeter     measures one route in each scenario that can change it, here or on a worker
+    LengthSearch   does so by cases, if several elements may fail at once
+    Router         finds the paths of one route after one failure
 
 A *scenario* is a declared colour or a tolerated failure. The *own* path of a message breaks ties as the overlay does.
-
-Find the cases in which a route is longest, if its messages take the cheapest working paths.
-
-A failure that spares momlint's own path keeps that path, and can only remove equally cheap ones. The search therefore
-measures all ties, but branches only on the own path. It stops where further paths bound the rest: routers take no path
-that costs more than a working one, and each unit of cost adds at most some latency and some hops.
-
-Find the paths of single routes, if brokers compute shortest paths after each failure.
-
-A path from leaf to leaf consists of an uplink, a path among the transit brokers and another uplink. All leaves of a
-hub therefore share that hub's `PathTree`. A static route matters only to a message that reaches its broker.
 """
 
 from __future__ import annotations
@@ -78,16 +71,6 @@ _KEPT_DISTANCES: Final = 400_000
 
 _Lengths: TypeAlias = dict[Measure, int]
 _KEPT_DESTINATIONS: Final = 8
-
-
-class WorstRoute(NamedTuple):
-    """A route in the first scenario that gives it a `length`. Failover moves it from `home` to `ends`."""
-
-    length: int
-    scenario: Rank
-    failed: Failure
-    home: Route
-    ends: Route
 
 
 class RouteSearch:
@@ -219,6 +202,16 @@ class RouteSearch:
                 if lengths.proved is not None:
                     witness.rows.add((limit, 0, lengths.proved.get(aspect, limit + 1)))
         return witness
+
+
+class WorstRoute(NamedTuple):
+    """A route in the first scenario that gives it a `length`. Failover moves it from `home` to `ends`."""
+
+    length: int
+    scenario: Rank
+    failed: Failure
+    home: Route
+    ends: Route
 
 
 def has_dense_routes(model: BudgetModel) -> bool:
@@ -398,17 +391,19 @@ class RouteMeter:
         for scenario in scenarios:
             failed = self.failed(scenario)
             if (choices := known.get(failed) or choices_after(failed)) is not None:
-                self._add(lengths, choices, scenario, has_failure=any(failed), is_outward=is_outward)
-        if by_cases is not None:
-            self._add_cases(lengths, route, by_cases, is_outward=is_outward)
-        return lengths
+                for aspect, length in self._lengths_of(choices, has_failure=any(failed), is_outward=is_outward):
+                    lengths.keep(aspect, length, scenario)
+        return lengths if by_cases is None else self._with_cases(lengths, route, by_cases, is_outward=is_outward)
 
     def _takes_cheapest_paths(self, route: Route) -> bool:
         servers = self._model.servers_of(route[1:], "subscribers")
         return not any(self._model.leaves_shortest_paths(server.broker) for server in servers)
 
-    def _add_cases(self, lengths: RouteLengths, route: Route, search: LengthSearch, *, is_outward: bool) -> None:
-        """Measure a route in normal operation and in the tolerated failures, and add its proof to the witness."""
+    def _with_cases(
+        self, in_colours: RouteLengths, route: Route, search: LengthSearch, *, is_outward: bool
+    ) -> RouteLengths:
+        """Return a route's lengths with those of normal operation and the tolerated failures, and witness them."""
+        lengths = RouteLengths(dict(in_colours.peaks))
         limits = self._limits.get(route, ())
         measures = {aspect.measure for aspect, _ in limits}
 
@@ -427,7 +422,11 @@ class RouteMeter:
             return peaks
 
         cases: Cases = {}
-        for scenario, has_failure, own, longest in search.scenarios(route, cases, ceilings, is_forward=not is_outward):
+        for step in search.steps(route, ceilings, is_forward=not is_outward):
+            if isinstance(step, ClosedCase):
+                cases[step.failure] = step.case
+                continue
+            scenario, has_failure, own, longest = step
             for measure in self._measures:
                 lengths.keep(Aspect(measure, has_failure, any_tie=False), own[measure], scenario)
                 lengths.keep(Aspect(measure, has_failure, any_tie=True), longest[measure], scenario)
@@ -442,24 +441,24 @@ class RouteMeter:
             )
             self._witness.claims.append(LengthClaim(route, normal, failure, cases))
             self._witness.model = self._model
+        return lengths
 
-    def _add(
-        self, lengths: RouteLengths, choices: Choices, scenario: Rank, *, has_failure: bool, is_outward: bool
-    ) -> None:
+    def _lengths_of(self, choices: Choices, *, has_failure: bool, is_outward: bool) -> Iterator[tuple[Aspect, int]]:
+        """Yield the lengths of a message's own path and of its longest one, if they arrive."""
         own = choices.own_path()
         arrives = choices.dest == (own[-1].head if own else choices.source)
         for measure in self._measures:
             start = self._model.start(measure, choices.source)
             steps = [arc.length(measure) for arc in own]
             if arrives:
-                lengths.keep(Aspect(measure, has_failure, any_tie=False), start + sum(steps), scenario)
+                yield Aspect(measure, has_failure, any_tie=False), start + sum(steps)
             if choices.path is None:
                 longest = self._longest(choices, measure, start)
             else:
                 # Sums that begin at the shared end give many routes the same rows.
                 longest = self._total([start, *steps] if is_outward else [*reversed(steps), start])
             if longest is not None:
-                lengths.keep(Aspect(measure, has_failure, any_tie=True), longest, scenario)
+                yield Aspect(measure, has_failure, any_tie=True), longest
 
     def _total(self, steps: list[int]) -> int:
         """Return the length of a path without choices."""
@@ -519,18 +518,30 @@ class Measured(NamedTuple):
     longest: _Lengths
 
 
+class ClosedCase(NamedTuple):
+    """A failure, and the case that covers it in the proof of a route."""
+
+    failure: FailedIndices
+    case: Case
+
+
 class LengthSearch:
-    """The search of one model."""
+    """The search of one model.
+
+    A failure that spares momlint's own path keeps that path, and can only remove equally cheap ones. The search
+    therefore measures all ties, but branches only on the own path. It stops where further paths bound the rest: routers
+    take no path that costs more than a working one, and each unit of cost adds at most some latency and some hops.
+    """
 
     def __init__(self, model: BudgetModel, failures: FailureSearch) -> None:
         self._model = model
         self._failures = failures
         self._distances: dict[tuple[bool, tuple[tuple[int, int], ...]], dict[int, int]] = {}
 
-    def scenarios(
-        self, route: Route, cases: Cases, ceilings: Callable[[], Mapping[Measure, int]], *, is_forward: bool
-    ) -> Iterator[Measured]:
-        """Yield in order the failures that may make a route longer than the `ceilings`, and add its `cases`.
+    def steps(
+        self, route: Route, ceilings: Callable[[], Mapping[Measure, int]], *, is_forward: bool
+    ) -> Iterator[Measured | ClosedCase]:
+        """Yield in order the failures that may make a route longer than the `ceilings`: the lengths, then the case.
 
         The caller may raise the ceilings after each failure. `is_forward` affects only the speed.
         """
@@ -544,7 +555,7 @@ class LengthSearch:
                 failed, room = failures.failed(failure), failures.room(failure)
                 source, dest = first_working(sources, failed), first_working(dests, failed)
                 if source is None or dest is None:
-                    cases[failure] = Case()
+                    yield ClosedCase(failure, Case())
                     continue
                 movers = moving(room, (sources, source), (dests, dest))
                 search = _CheapestPaths(self._model, source, dest, self._remaining, is_forward=is_forward)
@@ -560,7 +571,7 @@ class LengthSearch:
                     find = search.finder(failed, most if most >= sum(arc.cost for arc in own) else -1)
                     case = covering_case(room, _path_of(source, own), (source, dest), movers, find)
                     case = case._replace(labels=labels)
-                cases[failure] = case
+                yield ClosedCase(failure, case)
                 larger.update(larger_failures(failure, case))
             level = larger
 
@@ -714,7 +725,11 @@ class _CheapestPaths:
 
 
 class Router:
-    """The paths between any two working brokers of a model."""
+    """The paths between any two working brokers of a model.
+
+    A path from leaf to leaf consists of an uplink, a path among the transit brokers and another uplink. All leaves of a
+    hub therefore share that hub's `PathTree`. A static route matters only to a message that reaches its broker.
+    """
 
     def __init__(self, model: BudgetModel) -> None:
         self._model = model

@@ -353,7 +353,16 @@ class Towards:
         computes = model.computes_routes and (has_failure or not model.replaces_tables)
         known_failed = failed if model.topology.heals else NOTHING_FAILED
         choices = Choices(source, self.dest, {self.dest: []})
-        if self._edge is not None and uses_tables and self._static_hop(self.dest, failed, choices) is not None:
+
+        def static_hop(broker: int) -> int | None:
+            row, tried_hops = self._static_route(broker, failed)
+            for next_hop in tried_hops:
+                # A route depends on its next hop, even if no link leads there.
+                choices.brokers.add(next_hop)
+                choices.links.update(arc.link for arc in model.hops[broker].get(next_hop, ()))
+            return None if row == NO_ROW else tried_hops[-1]
+
+        if self._edge is not None and uses_tables and static_hop(self.dest) is not None:
             # The hub passes the message on instead of delivering it, so it never arrives.
             choices.dest, choices.steps = self._edge, {self._edge: []}
         computing, waiting = [], [source]
@@ -361,7 +370,7 @@ class Towards:
             broker = waiting.pop()
             if broker in choices.steps:
                 continue
-            static = self._static_hop(broker, failed, choices) if uses_tables else None
+            static = static_hop(broker) if uses_tables else None
             next_hops = [] if static is None else [static]
             if computes and not next_hops:
                 next_hops = list(dict.fromkeys(arc.head for arc in self._shortest_arcs(broker, known_failed)))
@@ -378,27 +387,29 @@ class Towards:
         choices.brokers.update(arc.head for arc in supporting)
         return choices
 
-    def static_row(self, broker: int, failed: Failure, choices: Choices | None = None) -> int:
-        """Return the static route that is in force at a broker, or `NO_ROW`. Add what that depends on to `choices`."""
+    def static_row(self, broker: int, failed: Failure) -> int:
+        """Return the static route that is in force at a broker, or `NO_ROW`."""
+        return self._static_route(broker, failed)[0]
+
+    def _static_route(self, broker: int, failed: Failure) -> tuple[int, list[int]]:
+        """Return `static_row`, and the next hops of the routes that the broker tries up to that one."""
         model = self._model
+        tried_hops: list[int] = []
         if model.replaces_tables and any(failed):
-            return NO_ROW
+            return NO_ROW, tried_hops
         own_rows = () if self._edge is None else model.edge_rows[self._edge].get(broker, ())
         for row in (*own_rows, *model.static_rows(broker, self.dest)):
             next_hop = model.topology.table_rows[row].via
             parallel = model.hops[broker].get(next_hop, ())
             if next_hop == self._edge and broker == self.dest:
                 break  # The hub delivers the message anyway.
-            if choices is not None:
-                # The route depends on its next hop, even if no link leads there.
-                choices.brokers.add(next_hop)
-                choices.links.update(arc.link for arc in parallel)
+            tried_hops.append(next_hop)
             # An uplink that the edge does not use is down.
             has_lost_links = bool(parallel) and all(arc.link in failed.links for arc in parallel)
             is_unused_uplink = bool(parallel) and next_hop == self._edge and row in own_rows
             if not (model.withdraws_routes and (has_lost_links or is_unused_uplink or next_hop in failed.brokers)):
-                return row
-        return NO_ROW
+                return row, tried_hops
+        return NO_ROW, tried_hops
 
     def followed_row(self, broker: int, failed: Failure) -> int:
         """Like `static_row`, but a message for an edge follows the routes for the hub of its cheapest uplink."""
@@ -409,8 +420,8 @@ class Towards:
             return NO_ROW
         return self._towards_hub(hub).static_row(broker, failed)
 
-    def _static_hop(self, broker: int, failed: Failure, choices: Choices | None = None) -> int | None:
-        row = self.static_row(broker, failed, choices)
+    def _static_hop(self, broker: int, failed: Failure) -> int | None:
+        row = self.static_row(broker, failed)
         return None if row == NO_ROW else self._model.topology.table_rows[row].via
 
     def _over_cheapest_uplinks(self, source: int, failed: Failure, *, has_failure: bool) -> Choices:

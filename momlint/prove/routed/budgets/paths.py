@@ -2,11 +2,6 @@
 
 A *subscription* is a budget with one broker that may serve its subscribers. `search` takes any run of subscriptions,
 and the results of consecutive runs add up to that of the whole.
-
-Find the required routes that deliver on momlint's own next hops, but not on other equally short ones.
-
-A message that follows only shortest working paths always arrives. A tie can therefore lose it only by leading it to a
-static route, or into a failure while the routes stay fixed.
 """
 
 from __future__ import annotations
@@ -37,6 +32,50 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.model.routed.overlay import Overlay
+
+
+def search(model: BudgetModel, overlay: Overlay, query: PathQuery) -> FoundPaths:
+    """Search the subscriptions of a query in order, until its time is over."""
+    found = FoundPaths()
+    finished = 0
+
+    def witness_bound(case: RouteCase, budget: Budget, start: int) -> None:
+        witness = found.witness
+        try:
+            bound = case.branches.add_bound(budget.measure, witness.rows)
+        except CycleError:
+            witness.undecided = phrase("search-too-large")
+            return
+        if bound is None:
+            return
+        if start + bound > case.limit:
+            witness.exceeded.add(budget)
+        else:
+            witness.rows.add((case.limit, start, bound))
+
+    def search_all() -> Literal[True]:
+        nonlocal finished
+        paths = PathSearch(model, overlay, query.colours)
+        proportional = [measure for measure in MEASURES if not model.may_tie(measure)]
+        bypasses = {measure: paths.bypasses(measure, found.witness.rows) for measure in proportional}
+        for budget, subscriber in query.subscriptions:
+            needs_only_bound = query.solver is not None and budget.measure not in query.tied
+            may_bypass = needs_only_bound and not model.leaves_shortest_paths(subscriber.broker)
+            for case in paths.cases(budget, subscriber, bypasses.get(budget.measure) if may_bypass else None):
+                start = model.start(budget.measure, case.source)
+                if budget.measure in query.tied and (longest := _longest_path(case, budget, start)) is not None:
+                    if budget.measure == "latency":
+                        found.slowest = max(found.slowest, longest.length)
+                    found.keep(budget, longest)
+                if query.solver is not None and found.witness.undecided is None:
+                    witness_bound(case, budget, start)
+            finished += 1
+        return True
+
+    limited(query.seconds, search_all)
+    for budget, _ in query.subscriptions[finished:]:
+        found.unfinished[budget.topic] = phrase("time-limit", seconds=query.seconds)
+    return found
 
 
 @dataclass(slots=True)
@@ -79,56 +118,13 @@ class PathQuery(NamedTuple):
     seconds: float
 
 
-def search(model: BudgetModel, overlay: Overlay, query: PathQuery) -> FoundPaths:
-    """Search the subscriptions of a query in order, until its time is over."""
-    found = FoundPaths()
-    finished = 0
-
-    def search_all() -> Literal[True]:
-        nonlocal finished
-        paths = PathSearch(model, overlay, query.colours)
-        proportional = [measure for measure in MEASURES if not model.may_tie(measure)]
-        bypasses = {measure: paths.bypasses(measure, found.witness.rows) for measure in proportional}
-        for budget, subscriber in query.subscriptions:
-            needs_only_bound = query.solver is not None and budget.measure not in query.tied
-            may_bypass = needs_only_bound and not model.leaves_shortest_paths(subscriber.broker)
-            for case in paths.cases(budget, subscriber, bypasses.get(budget.measure) if may_bypass else None):
-                start = model.start(budget.measure, case.source)
-                if budget.measure in query.tied:
-                    _add_longest(found, budget, case, start)
-                if query.solver is not None and found.witness.undecided is None:
-                    _add_bound(found.witness, budget, case, start)
-            finished += 1
-        return True
-
-    limited(query.seconds, search_all)
-    for budget, _ in query.subscriptions[finished:]:
-        found.unfinished[budget.topic] = phrase("time-limit", seconds=query.seconds)
-    return found
-
-
-def _add_longest(found: FoundPaths, budget: Budget, case: RouteCase, start: int) -> None:
+def _longest_path(case: RouteCase, budget: Budget, start: int) -> LongPath | None:
+    """Return the longest path of a case, or None if no path arrives."""
     longest = case.branches.longest(budget.measure)
     if longest is None:
-        return
+        return None
     length, colour, arcs = longest
-    if budget.measure == "latency":
-        found.slowest = max(found.slowest, start + length)
-    found.keep(budget, LongPath(start + length, case.limit, colour, case.home, case.source, arcs))
-
-
-def _add_bound(witness: LengthWitness, budget: Budget, case: RouteCase, start: int) -> None:
-    try:
-        bound = case.branches.add_bound(budget.measure, witness.rows)
-    except CycleError:
-        witness.undecided = phrase("search-too-large")
-        return
-    if bound is None:
-        return
-    if start + bound > case.limit:
-        witness.exceeded.add(budget)
-    else:
-        witness.rows.add((case.limit, start, bound))
+    return LongPath(start + length, case.limit, colour, case.home, case.source, arcs)
 
 
 class LongestPaths(WitnessedBudgets, Protocol):

@@ -1,18 +1,14 @@
-"""Bound a route's length after a failure, without a search for its new shortest path.
+"""Spares the search for the longest paths some failures (`Bypasses`) and some routes (`Twins`).
 
-Suppose that a → b → c → d is a shortest path, and that a → x → c is a *bypass* of the broker b. If only b fails, then
-a → x → c → d still works, and the new shortest path is no longer than that. The same bypass serves every route that
-leads over a → b → c. This needs a measure that is proportional to the cost, and brokers that take shortest paths.
+A bypass bounds a route's length after a failure, without a search for its new shortest path. Suppose that a → b → c → d
+is a shortest path, and that a → x → c is a *bypass* of the broker b. If only b fails, then a → x → c → d still works,
+and the new shortest path is no longer than that. The same bypass serves every route that leads over a → b → c. This
+needs a measure that is proportional to the cost, and brokers that take shortest paths.
 
-Keep the shortest paths between one broker and all transit brokers, and repair them after a failure.
-
-A failure changes only the paths that used it, so a repair searches only the brokers beyond it.
-
-Find the leaves that differ only in name, so that their routes share one measurement.
-
-Suppose that edge-1 to edge-30 carry no transit and have the same two uplinks. Exchanging edge-1 and edge-9, with their
-links, maps each scenario and each path to an equivalent one. Their routes therefore have the same lengths, whatever
-their topics are. A topic from all of them to all of them needs one measurement instead of 870.
+*Twins* are leaves that differ only in name, so their routes share one measurement. Suppose that edge-1 to edge-30 carry
+no transit and have the same two uplinks. Exchanging edge-1 and edge-9, with their links, maps each scenario and each
+path to an equivalent one. Their routes therefore have the same lengths, whatever their topics are. A topic from all of
+them to all of them needs one measurement instead of 870.
 """
 
 from __future__ import annotations
@@ -40,22 +36,6 @@ _link_traits = all_fields_except(
         "it names a bridge, and each routed link fails by itself": ("connection",),
     },
 )
-
-
-class _Gap(NamedTuple):
-    """A failed `link` or `broker` between the brokers `start` and `goal` of a path. The other field is None."""
-
-    start: int
-    goal: int
-    link: int | None
-    broker: int | None
-
-
-class _Bypass(NamedTuple):
-    """The length of a way round a gap, and the colours that fail one of its links or brokers."""
-
-    length: int
-    failing: int
 
 
 class Bypasses:
@@ -161,18 +141,6 @@ class Bypasses:
         return length
 
 
-class TwinRoutes(NamedTuple):
-    """The `size` routes from some twins to some twins. They all have the lengths of the route `measured`.
-
-    A route from a broker to itself forms a group of its own.
-    """
-
-    sources: Sequence[int]
-    dests: Sequence[int]
-    size: int
-    measured: Route
-
-
 class Twins:
     """The classes of twin leaves. Each other broker is alone in its class."""
 
@@ -220,6 +188,34 @@ class Twins:
             if any(own < max(first, second) for own, first, second in numbers):
                 leading.append(twin)
         return leading
+
+
+class _Gap(NamedTuple):
+    """A failed `link` or `broker` between the brokers `start` and `goal` of a path. The other field is None."""
+
+    start: int
+    goal: int
+    link: int | None
+    broker: int | None
+
+
+class _Bypass(NamedTuple):
+    """The length of a way round a gap, and the colours that fail one of its links or brokers."""
+
+    length: int
+    failing: int
+
+
+class TwinRoutes(NamedTuple):
+    """The `size` routes from some twins to some twins. They all have the lengths of the route `measured`.
+
+    A route from a broker to itself forms a group of its own.
+    """
+
+    sources: Sequence[int]
+    dests: Sequence[int]
+    size: int
+    measured: Route
 
 
 def _routes(sources: Sequence[int], dests: Sequence[int]) -> Iterator[Route]:

@@ -1,3 +1,10 @@
+"""Computes the exact probability of each colour: its elements fail and all others stay up.
+
+Links and brokers fail independently, each with probability 1 - ``availability``. Floating-point products of that many
+factors would lose precision, so probabilities are integer multiples of one unit. Each colour's weight follows from the
+no-failure weight by a few multiplications and exact divisions.
+"""
+
 from __future__ import annotations
 
 import math
@@ -7,26 +14,6 @@ from fractions import Fraction
 from functools import cached_property
 
 from momlint.base.decimals import decimal_of
-
-
-@dataclass(frozen=True)
-class Weights:
-    """Exact colour probabilities: colour c has ``weight[c] / whole``, and their sum is ``covered / whole``.
-
-    Two colours that name the same failure are one event: the later has weight 0.
-    """
-
-    weight: tuple[int, ...]
-    whole: int
-
-    @cached_property
-    def covered(self) -> int:
-        """Return the sum of all weights."""
-        return sum(self.weight)
-
-    def probability(self, weight: int) -> Fraction:
-        """Convert a weight to an exact probability."""
-        return Fraction(weight, self.whole)
 
 
 def weights(availability: Sequence[float | None], failed: Sequence[Sequence[int]]) -> Weights:
@@ -56,3 +43,23 @@ def weights(availability: Sequence[float | None], failed: Sequence[Sequence[int]
             colour_weights.append(rest * math.prod(down[index] for index in event))
         seen.add(event)
     return Weights(tuple(colour_weights), whole)
+
+
+@dataclass(frozen=True)
+class Weights:
+    """Exact colour probabilities: colour c has ``weight[c] / whole``, and their sum is ``covered / whole``.
+
+    Two colours that name the same failure are one event: the later has weight 0.
+    """
+
+    weight: tuple[int, ...]
+    whole: int
+
+    @cached_property
+    def covered(self) -> int:
+        """Return the sum of all weights."""
+        return sum(self.weight)
+
+    def probability(self, weight: int) -> Fraction:
+        """Convert a weight to an exact probability."""
+        return Fraction(weight, self.whole)

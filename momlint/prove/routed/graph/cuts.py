@@ -1,18 +1,10 @@
-"""Find the links and brokers whose failure splits a network with two-way or one-way links.
+"""Finds the links and brokers whose failure splits a network, and the pairs of brokers that it disconnects.
 
-Bridges and articulation points use lowpoints (R. Tarjan, Depth-first search and linear graph algorithms, 1972).
-Strong bridges and strong articulation points come from forward and backward dominators (G. Italiano, L. Laura,
-F. Santaroni, 2012).
+In the line a – b – c, both links are *bridges*, and b is an *articulation point*.
 
-Find the pairs that depend on a broker's only link, without a search.
-
-A *dead end* is a broker with one link. No path crosses it, so the failure of that link disconnects exactly the pairs
-that have an end there.
-
-Find all pairs of brokers that each colour (failure scenario) disconnects, without testing each pair in each colour.
-
-Two brokers that both reach one transit broker, the *anchor*, and are reached from it, have a path through it. Most
-failures separate no broker from the anchor, or only brokers that have no working link at all.
+Bridges and articulation points use lowpoints (R. Tarjan, Depth-first search and linear graph algorithms, 1972). Strong
+bridges and strong articulation points come from forward and backward dominators (G. Italiano, L. Laura, F. Santaroni,
+2012).
 """
 
 from __future__ import annotations
@@ -236,7 +228,11 @@ def with_dead_ends_as_leaves(overlay: Overlay) -> Overlay:
 
 
 def pairs_by_only_link(overlay: Overlay, connected: NDArray[np.bool_]) -> dict[int, NDArray[np.intp]]:
-    """Map the link of each dead end to the ascending positions of the `connected` required pairs that need it."""
+    """Map the link of each dead end to the ascending positions of the `connected` required pairs that need it.
+
+    A *dead end* is a broker with one link. No path crosses it, so the failure of that link disconnects exactly the
+    pairs that have an end there.
+    """
     brokers, links = _dead_ends(overlay)
     if not brokers.size:
         return {}
@@ -273,7 +269,11 @@ def disconnected_cells(overlay: Overlay, colours: NDArray[np.integer]) -> Iterat
 def disconnected_pairs(
     overlay: Overlay, colours: NDArray[np.integer], sources: NDArray[np.int32], dests: NDArray[np.int32]
 ) -> Iterator[tuple[int, NDArray[np.intp]]]:
-    """Yield the colours that may disconnect some of many pairs, with the indices of the pairs without a path."""
+    """Yield the colours that may disconnect some of many pairs, with the indices of the pairs without a path.
+
+    Two brokers that both reach one transit broker, the *anchor*, and are reached from it, have a path through it. Most
+    failures separate no broker from the anchor, or only brokers that have no working link at all.
+    """
     if overlay.transit is None:
         for colour, apart in separated(overlay, colours, sources, dests):
             yield colour, np.flatnonzero(apart)

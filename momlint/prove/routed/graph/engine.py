@@ -1,39 +1,24 @@
-"""Compute the witnesses with which an SMT solver confirms large queries.
+"""The graph engine, which answers queries about delivery and connectivity exactly, by following the next hops.
 
-A *witness* is a labelling of a graph, such as the hop count of every routing entry. Checking it is much cheaper than
-finding it. The solver checks every label, so a bug here cannot cause a wrong verdict.
+    brokers: [a, b, c]
+    links: [[a, b], [b, c]]
+    topics:
+      orders: {publishers: [a], subscribers: [c]}
+    failures:
+      colours: {normal: [], red: [b--c]}
 
-The graph engine, which answers queries exactly with numpy on the condensed routing tables.
+    >>> verdict = GraphEngine().decide(overlay, query)  # Does each required message arrive in each colour?
+    >>> [overlay.keys.split(key) for key in verdict.failing.tolist()]  # Not in colour 1, to broker 2 from broker 0.
+    [(1, 2, 0)]
 
-Start with `engine`. `arrivals` answers delivery queries. `cutsets` and `stubs` find the single failures that
-disconnect brokers. `witnesses` computes the labels that the SMT engine confirms.
+The engine works with numpy on the condensed routing tables, and never expands them to colours × brokers².
 
-Answer delivery and connectivity queries by following next hops and searching the graph.
+    query                      answered by
+    arrive, arrive-within      `failing_walks`
+    connected                  `_unconnected_pairs`
+    single points of failure   `survey`, or `survey_with_stubs` if some brokers carry no transit
 
-Find failed deliveries in all colours (failure scenarios) without expanding the tables to colours × brokers².
-
-A colour differs from the base only at its *turns*: entries that it overrides (deltas) or whose base hop has failed.
-`failing_walks` works in three steps:
-
-1. `_Base` counts the hops of every path in the base tables.
-
-2. `_follow` follows each turn along base hops until it arrives, stops, loops or reaches another turn of the same
-colour. Pointer doubling resolves chains of turns.
-
-3. `_visit_upstream` gives each source the result of the first turn on its base path, plus the hops to that turn. It
-visits the sources upstream of a turn only if the turn's result differs from the base.
-
-The running time is proportional to the number of entries, deltas and failing pairs.
-
-Find the single failures that disconnect required broker pairs, using graph algorithms.
-
-With two-way links, Tarjan's lowpoints give all bridges and articulation points. Prefix sums over the preorder count the
-pairs that each one separates, in O(N). With one-way links, dominators give candidates that are then tested one by one.
-
-Find the single points of failure in overlays that have non-transit brokers.
-
-Algorithms for bridges, articulation points and flows assume that paths may cross any node. With non-transit brokers
-they would have to run once per source. Each failure is therefore tested directly, unless it is known to be harmless.
+`GraphWitnesses` computes the labels with which an SMT solver confirms large queries.
 """
 
 from __future__ import annotations
@@ -67,8 +52,39 @@ _TABLE = 1 << 22
 _ENTRIES = 1 << 21
 
 
+class GraphEngine:
+    """An exact engine based on graph search.
+
+    ``arrive`` and ``arrive-within`` cost time in the number of base entries and deltas, not in colours ×
+    brokers².
+    """
+
+    name = "graph"
+
+    def decide(self, overlay: Overlay, question: RoutingQuery) -> Verdict:
+        """Decide the query. Raise ValueError for ``arrive-within`` without a bound."""
+        if question.kind == "connected":
+            failing = _unconnected_pairs(overlay, question)
+        elif question.kind == "arrive":
+            # A delivered message visits each broker at most once.
+            failing = failing_walks(overlay, question, max(overlay.n - 1, 0))
+        elif question.bound is None:
+            raise ValueError("arrive-within needs a bound")
+        else:
+            failing = failing_walks(overlay, question, question.bound)
+        return Refuted(failing) if failing.size else QueryProved()
+
+    def survey(self, overlay: Overlay, elements: Elements, asked: Sequence[int]) -> Survey | QueryUndecided:
+        """Return the single points of failure among the given links, brokers and groups."""
+        return survey(overlay, elements, asked)
+
+
 class GraphWitnesses:
-    """Implements `momlint.model.routed.queries.Witnesses`."""
+    """Implements `momlint.model.routed.queries.Witnesses`.
+
+    A *witness* is a labelling of a graph, such as the hop count of every routing entry. Checking it is much cheaper
+    than finding it. The solver checks every label, so a bug here cannot cause a wrong verdict.
+    """
 
     def hop_counts(self, onward: NDArray[np.int64], hops: NDArray[np.int64]) -> NDArray[np.int64]:
         """Return the total hops from each entry to its destination, or `NEVER_ARRIVES` if it does not arrive.
@@ -98,33 +114,6 @@ class GraphWitnesses:
         return label
 
 
-class GraphEngine:
-    """An exact engine based on graph search.
-
-    ``arrive`` and ``arrive-within`` cost time in the number of base entries and deltas, not in colours ×
-    brokers².
-    """
-
-    name = "graph"
-
-    def decide(self, overlay: Overlay, question: RoutingQuery) -> Verdict:
-        """Decide the query. Raise ValueError for ``arrive-within`` without a bound."""
-        if question.kind == "connected":
-            failing = _unconnected_pairs(overlay, question)
-        elif question.kind == "arrive":
-            # A delivered message visits each broker at most once.
-            failing = failing_walks(overlay, question, max(overlay.n - 1, 0))
-        elif question.bound is None:
-            raise ValueError("arrive-within needs a bound")
-        else:
-            failing = failing_walks(overlay, question, question.bound)
-        return Refuted(failing) if failing.size else QueryProved()
-
-    def survey(self, overlay: Overlay, elements: Elements, asked: Sequence[int]) -> Survey | QueryUndecided:
-        """Return the single points of failure among the given links, brokers and groups."""
-        return survey(overlay, elements, asked)
-
-
 def _unconnected_pairs(overlay: Overlay, question: RoutingQuery) -> NDArray[np.int64]:
     asked = question.sources != question.dests
     sources, dests = question.sources[asked], question.dests[asked]
@@ -140,6 +129,17 @@ def failing_walks(overlay: Overlay, question: RoutingQuery, bound: int) -> NDArr
     """Return the deliveries that do not arrive within the hop limit.
 
     The result holds the sorted keys ``(colour * n + dest) * n + source``.
+
+    A colour differs from the base only at its *turns*: entries that it overrides (deltas) or whose base hop has failed.
+    The search has three steps:
+
+    1. `_Base` counts the hops of every path in the base tables.
+    2. `_follow` follows each turn along base hops until it arrives, stops, loops or reaches another turn of the same
+       colour. Pointer doubling resolves chains of turns.
+    3. `_visit_upstream` gives each source the result of the first turn on its base path, plus the hops to that turn.
+       It visits the sources upstream of a turn only if the turn's result differs from the base.
+
+    The running time is proportional to the number of entries, deltas and failing pairs.
     """
     apart = question.sources != question.dests
     if not apart.any() or not question.colours.size:
@@ -424,7 +424,12 @@ def _failing(
 
 
 def survey(overlay: Overlay, elements: Elements, asked: Sequence[int]) -> Survey:
-    """Return the single points of failure among the given links, brokers and groups."""
+    """Return the single points of failure among the given links, brokers and groups.
+
+    With two-way links, Tarjan's lowpoints give all bridges and articulation points. Prefix sums over the preorder count
+    the pairs that each one separates, in O(N). With one-way links, dominators give candidates that are then tested one
+    by one.
+    """
     if not len(overlay.pair_source) or not asked:
         return ()
     if overlay.transit is not None:
@@ -523,7 +528,12 @@ class _Singles:
 
 
 def survey_with_stubs(overlay: Overlay, elements: Elements, asked: Sequence[int]) -> Survey:
-    """Return the single points of failure among the given links, brokers and groups."""
+    """Return the single points of failure among the given links, brokers and groups.
+
+    Algorithms for bridges, articulation points and flows assume that paths may cross any node. With non-transit brokers
+    they would have to run once per source. Each failure is therefore tested directly, unless it is known to be
+    harmless.
+    """
     harmless = _harmless(overlay, elements)
     suspects = [element for element in asked if element not in harmless]
     cuts = []

@@ -1,4 +1,4 @@
-"""Compute exact message latencies for many pairs in all colours.
+"""Computes exact message latencies for many pairs in all colours, between the brokers that serve them after failover.
 
 The latency of a path is the sum of ``latency_ms`` over its links and ``processing_ms`` over its brokers, including both
 ends. A message takes the cheapest live parallel link, and ties go to the first.
@@ -8,14 +8,6 @@ Values are integer multiples of a common unit, so links of 0.1 and 0.2 ms meet a
 
 Each pair is followed once in the base tables. It is followed again only in colours that change an entry on its path, or
 fail one of its links or endpoints.
-
-Compute the exact probability of each colour: its elements fail and all others stay up.
-
-Links and brokers fail independently, each with probability 1 - ``availability``. Floating-point products of that many
-factors would lose precision, so probabilities are integer multiples of one unit. Each colour's weight follows from the
-no-failure weight by a few multiplications and exact divisions.
-
-Find the brokers at the ends of a route after a takeover, and the path between them.
 """
 
 from __future__ import annotations
@@ -47,6 +39,83 @@ if TYPE_CHECKING:
 
 #: The maximum number of elements in a temporary array.
 _BLOCK = 1 << 21
+
+
+def timings(
+    overlay: Overlay,
+    processing: Sequence[float],
+    sources: NDArray[np.integer],
+    dests: NDArray[np.integer],
+    takeover: Takeovers | None = None,
+    unknown: NDArray[np.integer] | None = None,
+) -> Timings:
+    """Return the hop count and latency of each (source, dest) in every colour.
+
+    `processing` gives each broker's delay in milliseconds. `takeover` maps a broker to its failover targets; failed
+    targets are skipped. Colours in `unknown` are listed as exceptions in which no client has a broker.
+    """
+    overlay = with_routes(overlay, dests, sources)
+    delays = Delays.of(overlay, processing)
+    network = NeighbourHops.of(overlay)
+    source, dest = sources.astype(np.int32), dests.astype(np.int32)
+    # Follow every pair in normal operation.
+    base = _base(overlay, network, distinct(dest))
+    hops, latency, visited = _follow_base(overlay, base, delays, source, dest)
+
+    is_unknown = np.zeros(overlay.colours, np.bool_)
+    if unknown is not None:
+        is_unknown[unknown] = True
+    if not overlay.changes and not is_unknown.any():
+        none, none32 = np.zeros(0, np.int64), np.zeros(0, np.int32)
+        return Timings(
+            overlay.colours,
+            delays,
+            source,
+            dest,
+            hops,
+            latency,
+            pair=none,
+            colour=none32,
+            colour_source=none32,
+            colour_dest=none32,
+            colour_hops=none32,
+            colour_latency=latency[:0],
+        )
+    # List the exceptions: the (pair, colour) combinations with a changed path, an unknown failure or a failed end.
+    parts = []
+    touches = _Touches(overlay, base, visited)
+    for first, last in _blocks(touches.counted(source, dest)):
+        pairs = slice(first, last)
+        parts.append(touches.met(source[pairs], dest[pairs], first))
+    unknown_pairs = np.repeat(np.arange(source.size), int(is_unknown.sum()))
+    parts.append((unknown_pairs, np.tile(np.flatnonzero(is_unknown), source.size)))
+    pair, colour = _merged(overlay, [*parts, with_failed_end(overlay, source, dest)])
+    # Follow each exception between the brokers that serve its clients in that colour.
+    at = np.where(is_unknown[colour], np.int32(-1), placed(overlay, colour, source[pair], takeover, "publishers"))
+    to = np.where(is_unknown[colour], np.int32(-1), placed(overlay, colour, dest[pair], takeover, "subscribers"))
+    colour_hops = np.full(pair.size, NEVER, np.int32)
+    colour_latency = np.zeros(pair.size, latency.dtype)
+    # Sort in delta order for cache-friendly lookups.
+    order = np.argsort(overlay.keys.column(colour, to), kind="stable")
+    for begin in range(0, pair.size, _BLOCK):
+        block = order[begin : begin + _BLOCK]
+        colour_hops[block], colour_latency[block] = _follow_in_colour(
+            overlay, network, delays, colour=colour[block], source=at[block], dest=to[block]
+        )
+    return Timings(
+        overlay.colours,
+        delays,
+        source,
+        dest,
+        hops,
+        latency,
+        pair,
+        colour=colour.astype(np.int32),
+        colour_source=at,
+        colour_dest=to,
+        colour_hops=colour_hops,
+        colour_latency=colour_latency,
+    )
 
 
 @dataclass(frozen=True, slots=True)
@@ -130,83 +199,6 @@ class Timings:
             is_kept[slowest[segment_starts(self.pair[slowest])]] = True
         names = ("pair", "colour", "colour_source", "colour_dest", "colour_hops", "colour_latency")
         return replace(self, **{name: getattr(self, name)[is_kept] for name in names})
-
-
-def timings(
-    overlay: Overlay,
-    processing: Sequence[float],
-    sources: NDArray[np.integer],
-    dests: NDArray[np.integer],
-    takeover: Takeovers | None = None,
-    unknown: NDArray[np.integer] | None = None,
-) -> Timings:
-    """Return the hop count and latency of each (source, dest) in every colour.
-
-    `processing` gives each broker's delay in milliseconds. `takeover` maps a broker to its failover targets; failed
-    targets are skipped. Colours in `unknown` are listed as exceptions in which no client has a broker.
-    """
-    overlay = with_routes(overlay, dests, sources)
-    delays = Delays.of(overlay, processing)
-    network = NeighbourHops.of(overlay)
-    source, dest = sources.astype(np.int32), dests.astype(np.int32)
-    # Follow every pair in normal operation.
-    base = _base(overlay, network, distinct(dest))
-    hops, latency, visited = _follow_base(overlay, base, delays, source, dest)
-
-    is_unknown = np.zeros(overlay.colours, np.bool_)
-    if unknown is not None:
-        is_unknown[unknown] = True
-    if not overlay.changes and not is_unknown.any():
-        none, none32 = np.zeros(0, np.int64), np.zeros(0, np.int32)
-        return Timings(
-            overlay.colours,
-            delays,
-            source,
-            dest,
-            hops,
-            latency,
-            pair=none,
-            colour=none32,
-            colour_source=none32,
-            colour_dest=none32,
-            colour_hops=none32,
-            colour_latency=latency[:0],
-        )
-    # List the exceptions: the (pair, colour) combinations with a changed path, an unknown failure or a failed end.
-    parts = []
-    touches = _Touches(overlay, base, visited)
-    for first, last in _blocks(touches.counted(source, dest)):
-        pairs = slice(first, last)
-        parts.append(touches.met(source[pairs], dest[pairs], first))
-    unknown_pairs = np.repeat(np.arange(source.size), int(is_unknown.sum()))
-    parts.append((unknown_pairs, np.tile(np.flatnonzero(is_unknown), source.size)))
-    pair, colour = _merged(overlay, [*parts, with_failed_end(overlay, source, dest)])
-    # Follow each exception between the brokers that serve its clients in that colour.
-    at = np.where(is_unknown[colour], np.int32(-1), placed(overlay, colour, source[pair], takeover, "publishers"))
-    to = np.where(is_unknown[colour], np.int32(-1), placed(overlay, colour, dest[pair], takeover, "subscribers"))
-    colour_hops = np.full(pair.size, NEVER, np.int32)
-    colour_latency = np.zeros(pair.size, latency.dtype)
-    # Sort in delta order for cache-friendly lookups.
-    order = np.argsort(overlay.keys.column(colour, to), kind="stable")
-    for begin in range(0, pair.size, _BLOCK):
-        block = order[begin : begin + _BLOCK]
-        colour_hops[block], colour_latency[block] = _follow_in_colour(
-            overlay, network, delays, colour=colour[block], source=at[block], dest=to[block]
-        )
-    return Timings(
-        overlay.colours,
-        delays,
-        source,
-        dest,
-        hops,
-        latency,
-        pair,
-        colour=colour.astype(np.int32),
-        colour_source=at,
-        colour_dest=to,
-        colour_hops=colour_hops,
-        colour_latency=colour_latency,
-    )
 
 
 class _Base(NamedTuple):

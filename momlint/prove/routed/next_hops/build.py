@@ -1,12 +1,11 @@
-"""Build the array representation (`Overlay`) of a topology. Start with `build`.
+"""Builds the `Overlay` of a topology: its links, failures and next hops as arrays.
 
 The base is indexed [destination, broker]. Deltas are passed around as two parallel arrays: `key` identifies the entry
 (see `Keys`), and `hop` is its next hop.
 
-Give an overlay the next hops from and to the edges of ``uplinks: one``, if routes are configured or kept.
-
-An edge is a client of its hub. Suppose that ``mill`` uses its uplink to ``east``. Its own messages then go to ``east``,
-whatever its table says. A message for ``mill`` follows the entries for ``east``, which delivers it.
+With ``uplinks: one``, `with_routes_over_hubs` sets the next hops from and to the edges, if routes are configured or
+kept. An edge is a client of its hub. Suppose that ``mill`` uses its uplink to ``east``. Its own messages then go to
+``east``, whatever its table says. A message for ``mill`` follows the entries for ``east``, which delivers it.
 
 The overlay holds one choice: each edge uses the hub of its cheapest working uplink. The package `uplinks` adds the
 other choices.
@@ -51,11 +50,6 @@ if TYPE_CHECKING:
 _BLOCK = 1 << 22
 
 
-def build_overlay(topology: Topology, routed: Collection[int] | None = None) -> Overlay:
-    """Build the `Overlay` of a topology; see `build` for details."""
-    return build(topology, routed=routed)[0]
-
-
 def build(
     topology: Topology,
     needs: Needs | None = None,
@@ -79,7 +73,7 @@ def build(
     ``base_row`` indexes ``topology.table_rows``. After a failure, next hops either stay unchanged or are recomputed as
     deltas (see `Topology.heals`). Static routes on top of shortest paths stay active, unless they are set to be
     withdrawn while their hop is down. With ``protocol: tables``, recomputed paths replace the configured routes.
-    With ``uplinks: one``, `hubs` then replaces the entries of and for the edges.
+    With ``uplinks: one``, `with_routes_over_hubs` then replaces the entries of and for the edges.
 
     The first of two conflicting routes wins. A route whose destination is its own broker is ignored, and so is a link
     from a broker to itself. The required pairs are the distinct publisher and subscriber brokers of each topic, or all
@@ -159,6 +153,11 @@ def build(
     return overlay, entries
 
 
+def build_overlay(topology: Topology, routed: Collection[int] | None = None) -> Overlay:
+    """Build the `Overlay` of a topology; see `build` for details."""
+    return build(topology, routed=routed)[0]
+
+
 def as_written(overlay: Overlay, entries: ExpandedTables) -> Overlay:
     """Return an overlay with only the routes of its recovery tables, and without those that edges take over hubs."""
     assert overlay.transit is not None
@@ -184,7 +183,15 @@ def _with_computed_routes(topology: Topology, overlay: Overlay, routed: Collecti
         is_followed = may_leave[overlay.pair_dest]
         dests = np.concatenate((static.dest, overlay.pair_dest[is_followed]))
         overlay = with_routes(overlay, dests, np.concatenate((static.loc, overlay.pair_source[is_followed])))
-    return _with_static_routes(topology, overlay, static) if static.dest.size else overlay
+    if not static.dest.size:
+        return overlay
+    # The base is new and may be large, so the static routes replace its entries in place.
+    overlay.base_row[static.dest, static.loc] = static.row
+    wins = overlay.base_row[static.dest, static.loc] == static.row
+    static = StaticEntries._make(values[wins] for values in static)
+    overlay = _with_static_deltas(topology, overlay, static)
+    overlay.base[static.dest, static.loc] = _accepted_hops(overlay, static)
+    return overlay
 
 
 def failure_masks(
@@ -269,11 +276,11 @@ def _without_non_transit_hops(
     return usable_base, usable_hop
 
 
-def _with_static_routes(topology: Topology, overlay: Overlay, static: StaticEntries) -> Overlay:
-    """Replace computed next hops by static routes, unless these are withdrawn. This changes the base in place."""
-    overlay.base_row[static.dest, static.loc] = static.row
-    wins = overlay.base_row[static.dest, static.loc] == static.row
-    static = StaticEntries._make(values[wins] for values in static)
+def _with_static_deltas(topology: Topology, overlay: Overlay, static: StaticEntries) -> Overlay:
+    """Return an overlay in which the entries of static routes have deltas only where those are withdrawn.
+
+    ``base_row`` must name the static routes already, and ``base`` must still hold the computed next hops.
+    """
     withdrawn = _withdrawn(overlay, static) if topology.withdraws_rows else overlay.delta_key[:0]
     instead = entries_of(overlay, *overlay.keys.split(withdrawn))
     instead_row = np.full(withdrawn.size, NO_ROW, np.int32)
@@ -283,7 +290,6 @@ def _with_static_routes(topology: Topology, overlay: Overlay, static: StaticEntr
         applies = (instead_row == NO_ROW) & among(withdrawn_cell, cells) & ~among(withdrawn, _withdrawn(overlay, wider))
         position = np.searchsorted(cells, withdrawn_cell[applies])
         instead[applies], instead_row[applies] = _accepted_hops(overlay, wider)[position], wider.row[position]
-    overlay.base[static.dest, static.loc] = _accepted_hops(overlay, static)
     kept = overlay.base_row[overlay.keys.split(overlay.delta_key)[1:]] == NO_ROW
     key = np.concatenate((overlay.delta_key[kept], withdrawn))
     hop = np.concatenate((overlay.delta_next[kept], instead))
@@ -480,7 +486,10 @@ class _HubRoutes:
             is_own = (entries.row == NO_ROW) & (~at_hub | (own.hop == edge))
             entries.hop[is_own & ~at_hub], entries.row[is_own] = own.hop[is_own & ~at_hub], own.row[is_own]
         for broker, rows in own_rows.items():
-            self._apply_own_rows(entries, edge, hub, broker, rows)
+            position = int(np.searchsorted(self._core, broker))
+            own = self._own_entries(edge, hub, broker, rows)
+            applies = own.row != NO_ROW
+            entries.hop[applies, position], entries.row[applies, position] = own.hop[applies], own.row[applies]
 
         base_hop, base_row = entries.hop[-1], entries.row[-1]
         overlay.base[edge, self._core], overlay.base_row[edge, self._core] = base_hop, base_row
@@ -498,12 +507,10 @@ class _HubRoutes:
         is_included[self._base_state] = True
         return np.flatnonzero(is_included)
 
-    def _apply_own_rows(
-        self, entries: _Entries, edge: int, hub: NDArray[np.int32], broker: int, rows: Sequence[int]
-    ) -> None:
-        """Override a broker's entries, in all states, with the first row that names the edge and applies."""
+    def _own_entries(self, edge: int, hub: NDArray[np.int32], broker: int, rows: Sequence[int]) -> _Entries:
+        """Return a broker's first row that names the edge and applies, or `NO_ROW`, in each state (int32[state])."""
         overlay, topology = self._overlay, self._topology
-        position = int(np.searchsorted(self._core, broker))
+        own = _Entries(np.full(hub.size, NO_HOP, np.int32), np.full(hub.size, NO_ROW, np.int32))
         _, leaving = self._leaving.members(np.array([broker]))
         for index in reversed(rows):
             via = topology.table_rows[index].via
@@ -517,8 +524,9 @@ class _HubRoutes:
                 applies[:-1] = ~(has_lost_links | overlay.failed_broker[:, via])
                 applies &= ~is_unused_uplink
             is_refused = is_unused_uplink | (via != edge and not self._transit[via])
-            entries.hop[applies, position] = np.where(is_refused, NO_HOP, via)[applies]
-            entries.row[applies, position] = index
+            own.hop[applies] = np.where(is_refused, NO_HOP, via)[applies]
+            own.row[applies] = index
+        return own
 
     def _entries_towards(self, dest: int, states: NDArray[np.int64]) -> _Entries:
         """Return the entries that the core has for a broker in some ascending states."""

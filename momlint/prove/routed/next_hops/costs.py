@@ -1,6 +1,4 @@
-"""Find routing entries that are not on a shortest path, and the messages that use them.
-
-Compute path costs in every colour, stored as base costs plus per-colour differences.
+"""Computes the cost of each routed path in every colour, and finds the routing entries that are not on a shortest path.
 
 Take the destination ``d`` of this network, whose links each cost 1. In one colour, the link between ``b`` and ``d``
 fails, and ``b`` sends to ``c`` instead:
@@ -24,7 +22,7 @@ single-link failures, their number equals the total length of the base paths, re
 Steps 1 and 3 use *pointer doubling*: in each round, every entry adds the cost of the entry that it points to, and then
 takes over that entry's pointer. A path of n hops so needs log n rounds of array operations.
 
-The arrays number their entries as `keys` does: a *key* is (colour, destination, broker), a *cell* is (destination,
+The arrays number their entries as `Keys` does: a *key* is (colour, destination, broker), a *cell* is (destination,
 broker), and a *column* is (colour, destination). Here a cell counts from the first destination of a block, and a
 *group* numbers the columns that have a turn.
 """

@@ -1,14 +1,13 @@
-"""Compute shortest paths to one destination in one colour, for diagnosing individual faulty routes.
+"""Follows messages through the routing tables, and computes the next hops that a partial overlay lacks.
 
-Follow messages through the routing tables, singly to replay a counterexample or in bulk to measure paths.
-
-In a partial overlay, each call computes the entries that it lacks. Call `with_routes` first to share that work.
-
-Compute the next hops of a partial overlay when something needs them. Start with `with_routes`.
+`walk` follows one message, to replay a counterexample. `measure` follows many, to count their hops. `Towards` gives the
+shortest paths to one destination in one colour, to compare a faulty route with them.
 
 A path depends only on the entries for its destination at its source and at the transit brokers. A partial overlay
 therefore holds some destinations, and for each of those only some of the non-transit brokers (*leaves*). It always
 holds the entries of static routes, so each missing entry is the lowest next hop on a shortest path.
+
+Each call computes the entries that it lacks. Call `with_routes` first to share that work.
 """
 
 from __future__ import annotations
@@ -34,6 +33,95 @@ Brokers: TypeAlias = "Sequence[int] | NDArray[np.integer]"
 
 #: The number of entries that are computed together, if the overlay has leaves.
 _BLOCK = 1 << 19
+
+
+def walk(overlay: Overlay, colour: int, source: int, dest: int) -> MessagePath:
+    """Follow one message hop by hop through the routing tables and return its path."""
+    brokers, rows = [source], []
+    visited = {source}
+    computed = None
+    while (loc := brokers[-1]) != dest:
+        if (stored := _stored_entry(overlay, colour, dest, loc)) is not None:
+            hop, row = stored
+        else:
+            if computed is None:
+                computed = shortest_hops(overlay, colour, dest)
+            hop, row = int(computed[loc]), NO_ROW
+        rows.append(row)
+        if hop != loc and (hop == NO_HOP or live_arc(overlay, colour, loc, hop) is None):
+            return MessagePath(tuple(brokers), tuple(rows), "stopped", hop)
+        brokers.append(hop)
+        if hop in visited:
+            return MessagePath(tuple(brokers), tuple(rows), "looped")
+        visited.add(hop)
+    return MessagePath(tuple(brokers), tuple(rows), "arrived")
+
+
+def measure(
+    overlay: Overlay, colour: NDArray[np.integer], source: NDArray[np.integer], dest: NDArray[np.integer]
+) -> NDArray[np.int32]:
+    """Return the hop count of one message per (colour, source, dest), or `NEVER` if it is not delivered."""
+    hops = np.full(source.size, NEVER, np.int32)
+    for _ in path_steps(overlay, network=NeighbourHops.of(overlay), colour=colour, source=source, dest=dest, hops=hops):
+        pass
+    return hops
+
+
+def with_routes(
+    overlay: Overlay,
+    dests: Brokers | None = None,
+    sources: Brokers | None = None,
+    colours: NDArray[np.integer] | None = None,
+) -> Overlay:
+    """Return an overlay that also has the next hops towards `dests`, or towards all brokers.
+
+    `sources` holds one broker for each of `dests`, and limits the new entries to those that these pairs need. With
+    `colours`, the new entries are valid only in those colours. Raises `InputTooLarge` if the entries cannot fit.
+    """
+    if overlay.routed is None:
+        return overlay
+    assert overlay.attached is not None
+    dests = np.arange(overlay.n) if dests is None else np.asarray(dests, np.int64)
+    sources = None if sources is None else np.asarray(sources, np.int64)
+    if overlay.routed[dests].all():
+        has_entries = overlay.attached[distinct(dests)] if sources is None else overlay.attached[dests, sources]
+        if has_entries.all():
+            return overlay
+
+    routed = overlay.routed.copy()
+    routed[dests] = True
+    rows, old_rows = np.flatnonzero(routed), overlay.destinations
+    limit_entries(rows.size, overlay.n)
+    shape, is_old = (rows.size, overlay.n), overlay.routed[rows]
+    base, base_row = np.full(shape, NO_HOP, np.int32), np.full(shape, NO_ROW, np.int32)
+    attached = np.zeros(shape, np.bool_)
+    base[is_old], base_row[is_old] = overlay.base[old_rows], overlay.base_row[old_rows]
+    attached[is_old] = overlay.attached[old_rows]
+    is_new = _needed_entries(overlay, rows, dests, sources) & ~attached
+    attached |= is_new
+
+    keys, hops, routes = [overlay.delta_key], [overlay.delta_next], [overlay.delta_row]
+    failing = overlay if colours is None else _failing_only_in(overlay, colours)
+    for block in _blocks(overlay, np.flatnonzero(is_new.any(axis=1))):
+        normal, key, hop = _computed(failing, rows[block], is_new[block])
+        base[block] = np.where(is_new[block], normal, base[block])
+        keys.append(key)
+        hops.append(hop)
+        routes.append(np.full(key.size, NO_ROW, np.int32))
+    overlay = replace(
+        overlay, delta_key=np.concatenate(keys), delta_next=np.concatenate(hops), delta_row=np.concatenate(routes)
+    )
+    if sum(key.size > 0 for key in keys) > 1:
+        overlay = overlay.with_deltas(np.argsort(overlay.delta_key, kind="stable"))
+    if routed.all() and attached.all():
+        return replace(overlay, base=base, base_row=base_row, routed=None, attached=None)
+    return replace(
+        overlay,
+        base=partial_table(routed, base),
+        base_row=partial_table(routed, base_row),
+        routed=routed,
+        attached=partial_table(routed, attached),
+    )
 
 
 class _LiveCosts(NamedTuple):
@@ -199,28 +287,6 @@ def live_arc(overlay: Overlay, colour: int, tail: int, head: int) -> int | None:
     return None
 
 
-def walk(overlay: Overlay, colour: int, source: int, dest: int) -> MessagePath:
-    """Follow one message hop by hop through the routing tables and return its path."""
-    brokers, rows = [source], []
-    visited = {source}
-    computed = None
-    while (loc := brokers[-1]) != dest:
-        if (stored := _stored_entry(overlay, colour, dest, loc)) is not None:
-            hop, row = stored
-        else:
-            if computed is None:
-                computed = shortest_hops(overlay, colour, dest)
-            hop, row = int(computed[loc]), NO_ROW
-        rows.append(row)
-        if hop != loc and (hop == NO_HOP or live_arc(overlay, colour, loc, hop) is None):
-            return MessagePath(tuple(brokers), tuple(rows), "stopped", hop)
-        brokers.append(hop)
-        if hop in visited:
-            return MessagePath(tuple(brokers), tuple(rows), "looped")
-        visited.add(hop)
-    return MessagePath(tuple(brokers), tuple(rows), "arrived")
-
-
 def reached_from(overlay: Overlay, colour: int, source: int) -> set[int]:
     """Return the brokers reachable from `source` in `colour`, using a plain search independent of the engines."""
     reached, waiting = {source}, [source]
@@ -267,16 +333,6 @@ def path_steps(
         yield going, arc[moves], loc
 
 
-def measure(
-    overlay: Overlay, colour: NDArray[np.integer], source: NDArray[np.integer], dest: NDArray[np.integer]
-) -> NDArray[np.int32]:
-    """Return the hop count of one message per (colour, source, dest), or `NEVER` if it is not delivered."""
-    hops = np.full(source.size, NEVER, np.int32)
-    for _ in path_steps(overlay, network=NeighbourHops.of(overlay), colour=colour, source=source, dest=dest, hops=hops):
-        pass
-    return hops
-
-
 def entries(
     overlay: Overlay, colour: NDArray[np.int64], dest: NDArray[np.int64], loc: NDArray[np.int64]
 ) -> NDArray[np.int32]:
@@ -317,63 +373,6 @@ def cheapest_live_arcs(
         arc[unsure[is_exhausted]] = -1
         unsure = unsure[~is_exhausted]
     return arc
-
-
-def with_routes(
-    overlay: Overlay,
-    dests: Brokers | None = None,
-    sources: Brokers | None = None,
-    colours: NDArray[np.integer] | None = None,
-) -> Overlay:
-    """Return an overlay that also has the next hops towards `dests`, or towards all brokers.
-
-    `sources` holds one broker for each of `dests`, and limits the new entries to those that these pairs need. With
-    `colours`, the new entries are valid only in those colours. Raises `InputTooLarge` if the entries cannot fit.
-    """
-    if overlay.routed is None:
-        return overlay
-    assert overlay.attached is not None
-    dests = np.arange(overlay.n) if dests is None else np.asarray(dests, np.int64)
-    sources = None if sources is None else np.asarray(sources, np.int64)
-    if overlay.routed[dests].all():
-        has_entries = overlay.attached[distinct(dests)] if sources is None else overlay.attached[dests, sources]
-        if has_entries.all():
-            return overlay
-
-    routed = overlay.routed.copy()
-    routed[dests] = True
-    rows, old_rows = np.flatnonzero(routed), overlay.destinations
-    limit_entries(rows.size, overlay.n)
-    shape, is_old = (rows.size, overlay.n), overlay.routed[rows]
-    base, base_row = np.full(shape, NO_HOP, np.int32), np.full(shape, NO_ROW, np.int32)
-    attached = np.zeros(shape, np.bool_)
-    base[is_old], base_row[is_old] = overlay.base[old_rows], overlay.base_row[old_rows]
-    attached[is_old] = overlay.attached[old_rows]
-    is_new = _needed_entries(overlay, rows, dests, sources) & ~attached
-    attached |= is_new
-
-    keys, hops, routes = [overlay.delta_key], [overlay.delta_next], [overlay.delta_row]
-    failing = overlay if colours is None else _failing_only_in(overlay, colours)
-    for block in _blocks(overlay, np.flatnonzero(is_new.any(axis=1))):
-        normal, key, hop = _computed(failing, rows[block], is_new[block])
-        base[block] = np.where(is_new[block], normal, base[block])
-        keys.append(key)
-        hops.append(hop)
-        routes.append(np.full(key.size, NO_ROW, np.int32))
-    overlay = replace(
-        overlay, delta_key=np.concatenate(keys), delta_next=np.concatenate(hops), delta_row=np.concatenate(routes)
-    )
-    if sum(key.size > 0 for key in keys) > 1:
-        overlay = overlay.with_deltas(np.argsort(overlay.delta_key, kind="stable"))
-    if routed.all() and attached.all():
-        return replace(overlay, base=base, base_row=base_row, routed=None, attached=None)
-    return replace(
-        overlay,
-        base=partial_table(routed, base),
-        base_row=partial_table(routed, base_row),
-        routed=routed,
-        attached=partial_table(routed, attached),
-    )
 
 
 def shortest_hops(overlay: Overlay, colour: int, dest: int) -> NDArray[np.int32]:

@@ -1,27 +1,14 @@
-"""Update shortest paths incrementally after failures.
+"""Computes all shortest paths, and updates them after failures. Ties go to the next hop with the lowest id.
 
-The next hops to a destination form a tree. Failures only increase costs, so a broker whose path avoids the failure
-keeps its distance and next hop. Only the subtree below a failed hop is recomputed. Its brokers start from their
-unaffected neighbours and converge by Bellman-Ford rounds. Colours and destinations are processed in small numpy
-batches, and never expanded to colours × brokers².
+In the square a – b – d – c – a, `solve` sends a's messages for d to b. If the link b–d fails, `healed_deltas` returns
+only the entries that change, such as that of a for d, which becomes c.
 
-No path crosses a leaf. The transit brokers are therefore recomputed first, and a leaf only if its hop has failed or its
-next hop is now further from the destination.
+``whole`` is a distance in exact integer units, and ``loc`` is the broker that a path starts from. Here the core is all
+brokers but the stubs. No path crosses a stub, so only the core needs a search. The stubs are then attached by their own
+arcs.
 
-A *hop* leads from a broker to a neighbour, over one or more parallel arcs. The module `keys` numbers an entry in two
-ways: its *cell* is ``dest * n + loc``, and its *key* in a colour is ``colour * n * n + cell``.
-
-Compute all-pairs shortest paths. Ties go to the next hop with the lowest id.
-
-Start with `solve`. ``whole`` is a distance in exact integer units, and ``loc`` is the broker that a path starts from.
-Here the core is all brokers but the stubs. No path crosses a stub, so only the core needs a search. The stubs are then
-attached by their own arcs.
-
-Find the entries whose path a colour changes, without following the paths in each colour.
-
-The next hops to a destination form trees. In depth-first order, the entries whose path leads through a given entry are
-one run: its *subtree*. A colour can change a path only within the subtrees of the entries that it changes, so an
-entry's position in them follows from a subtraction. The *cell* of an entry is ``row * n + loc``.
+A *hop* leads from a broker to a neighbour, over one or more parallel arcs. `Keys` numbers an entry in two ways: its
+*cell* is ``dest * n + loc``, and its *key* in a colour is ``colour * n * n + cell``.
 """
 
 from __future__ import annotations
@@ -59,19 +46,57 @@ _LONG_ROW = 64
 
 
 @dataclass(frozen=True, slots=True)
-class Healed:
-    """The routing entries that were recomputed after failures. All others keep their next hop and their distance.
+class ShortestPaths:
+    """The exact least-cost paths to every broker.
 
-    - `key` (int64[E], sorted, unique): ``(colour * n + dest) * n + loc``.
-    - `next` (int32[E]): the new next hop, or `NO_HOP` if the failure disconnects the broker.
-    - `whole`: the new distance in units of ``costs.unit``, or ``costs.infinite`` if the broker is disconnected.
-    - `changed` (bool[E]): whether the next hop differs from the one before the failure.
+    - ``whole[dest, loc]``: the distance in units of ``costs.unit``, as int64 or Python integers. It is
+      ``costs.infinite`` if there is no path.
+    - ``next[dest, loc]``: the lowest-numbered neighbour on a shortest path, as int32. It is `NO_HOP` at the destination
+      and if there is no path.
+    - `order`: the indices of the given arcs, sorted by (tail, head). `tail`, `head` and ``costs.whole`` use that order.
     """
 
-    key: NDArray[np.int64]
-    next: NDArray[np.int32]
+    n: int
+    order: NDArray[np.intp]
+    tail: NDArray[np.int32]
+    head: NDArray[np.int32]
+    costs: ExactCosts
     whole: NDArray[Any]
-    changed: NDArray[np.bool_]
+    next: NDArray[np.int32]
+    #: A mask (bool[N]) of the non-transit brokers, or None if there are none.
+    stub: NDArray[np.bool_] | None = None
+
+    @property
+    def distance(self) -> NDArray[np.float64]:
+        """Return the distances as f64[dest, loc] in the user's unit, with inf for unreachable destinations."""
+        return self.costs.as_float(self.whole)
+
+
+def solve(
+    n: int,
+    arc_tail: NDArray[np.int32],
+    arc_head: NDArray[np.int32],
+    arc_cost: NDArray[np.float64],
+    transit: NDArray[np.bool_] | None = None,
+    dests: NDArray[np.int64] | None = None,
+) -> ShortestPaths:
+    """Compute all-pairs shortest paths with exact integer distances.
+
+    `transit`: bool[N], the brokers that paths may lead through; None for all. If `dests` is given, the result has one
+    row for each of these destinations.
+
+    Arcs may be parallel and in any order. Raises ValueError for a cost that is not a positive finite number.
+    """
+    order = np.lexsort((arc_head, arc_tail))
+    tail, head = arc_tail[order], arc_head[order]
+    costs = exact_costs(n, arc_cost[order])
+    stub = None if transit is None or transit.all() else ~transit
+    dests = np.arange(n) if dests is None else dests
+    whole = _distances(n, tail, head, costs, stub, dests)  # [loc, dest], so a broker's arcs are adjacent rows
+    hop = _next_hops(n, tail, head, costs, whole, stub, dests)
+    return ShortestPaths(
+        n, order, tail, head, costs, whole=np.ascontiguousarray(whole.T), next=np.ascontiguousarray(hop.T), stub=stub
+    )
 
 
 def healed_deltas(
@@ -98,6 +123,22 @@ def healed_deltas(
     return np.concatenate(keys), np.concatenate(hops)
 
 
+@dataclass(frozen=True, slots=True)
+class Healed:
+    """The routing entries that were recomputed after failures. All others keep their next hop and their distance.
+
+    - `key` (int64[E], sorted, unique): ``(colour * n + dest) * n + loc``.
+    - `next` (int32[E]): the new next hop, or `NO_HOP` if the failure disconnects the broker.
+    - `whole`: the new distance in units of ``costs.unit``, or ``costs.infinite`` if the broker is disconnected.
+    - `changed` (bool[E]): whether the next hop differs from the one before the failure.
+    """
+
+    key: NDArray[np.int64]
+    next: NDArray[np.int32]
+    whole: NDArray[Any]
+    changed: NDArray[np.bool_]
+
+
 def heal_in_batches(
     before: ShortestPaths,
     arc_link: NDArray[np.int32],
@@ -105,7 +146,16 @@ def heal_in_batches(
     failed_broker: NDArray[np.bool_],
     dests: NDArray[np.int64] | None = None,
 ) -> Iterator[Healed]:
-    """Yield the new next hop and distance of each affected routing entry in ascending batches; see `healed_deltas`."""
+    """Yield the new next hop and distance of each affected routing entry in ascending batches; see `healed_deltas`.
+
+    The next hops to a destination form a tree. Failures only increase costs, so a broker whose path avoids the failure
+    keeps its distance and next hop. Only the subtree below a failed hop is recomputed. Its brokers start from their
+    unaffected neighbours and converge by Bellman-Ford rounds. Colours and destinations are processed in small numpy
+    batches, and never expanded to colours × brokers².
+
+    No path crosses a leaf. The transit brokers are therefore recomputed first, and a leaf only if its hop has failed or
+    its next hop is now further from the destination.
+    """
     colour, arc = failed_arcs(arc_link[before.order], before.tail, before.head, failed_link, failed_broker)
     if not arc.size:
         return
@@ -284,33 +334,6 @@ def _batches(ordered: NDArray[np.int64], most: int) -> Iterator[tuple[int, int]]
     return pairwise([*segment_starts(ordered)[::most].tolist(), ordered.size])
 
 
-@dataclass(frozen=True, slots=True)
-class ShortestPaths:
-    """The exact least-cost paths to every broker.
-
-    - ``whole[dest, loc]``: the distance in units of ``costs.unit``, as int64 or Python integers. It is
-      ``costs.infinite`` if there is no path.
-    - ``next[dest, loc]``: the lowest-numbered neighbour on a shortest path, as int32. It is `NO_HOP` at the destination
-      and if there is no path.
-    - `order`: the indices of the given arcs, sorted by (tail, head). `tail`, `head` and ``costs.whole`` use that order.
-    """
-
-    n: int
-    order: NDArray[np.intp]
-    tail: NDArray[np.int32]
-    head: NDArray[np.int32]
-    costs: ExactCosts
-    whole: NDArray[Any]
-    next: NDArray[np.int32]
-    #: A mask (bool[N]) of the non-transit brokers, or None if there are none.
-    stub: NDArray[np.bool_] | None = None
-
-    @property
-    def distance(self) -> NDArray[np.float64]:
-        """Return the distances as f64[dest, loc] in the user's unit, with inf for unreachable destinations."""
-        return self.costs.as_float(self.whole)
-
-
 def towards(
     n: int,
     arc_tail: NDArray[np.int32],
@@ -322,33 +345,6 @@ def towards(
     """Return exact distances and next hops ([D, N] each) towards the distinct `dests`."""
     solved = solve(n, arc_tail, arc_head, arc_cost, transit, dests)
     return solved.whole, solved.next
-
-
-def solve(
-    n: int,
-    arc_tail: NDArray[np.int32],
-    arc_head: NDArray[np.int32],
-    arc_cost: NDArray[np.float64],
-    transit: NDArray[np.bool_] | None = None,
-    dests: NDArray[np.int64] | None = None,
-) -> ShortestPaths:
-    """Compute all-pairs shortest paths with exact integer distances.
-
-    `transit`: bool[N], the brokers that paths may lead through; None for all. If `dests` is given, the result has one
-    row for each of these destinations.
-
-    Arcs may be parallel and in any order. Raises ValueError for a cost that is not a positive finite number.
-    """
-    order = np.lexsort((arc_head, arc_tail))
-    tail, head = arc_tail[order], arc_head[order]
-    costs = exact_costs(n, arc_cost[order])
-    stub = None if transit is None or transit.all() else ~transit
-    dests = np.arange(n) if dests is None else dests
-    whole = _distances(n, tail, head, costs, stub, dests)  # [loc, dest], so a broker's arcs are adjacent rows
-    hop = _next_hops(n, tail, head, costs, whole, stub, dests)
-    return ShortestPaths(
-        n, order, tail, head, costs, whole=np.ascontiguousarray(whole.T), next=np.ascontiguousarray(hop.T), stub=stub
-    )
 
 
 def are_least(

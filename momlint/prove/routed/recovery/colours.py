@@ -1,15 +1,15 @@
-"""Choose the colour (failure scenario) for a set of failed links, as brokers do in the recovery protocol.
+"""Lists the failure scenarios of a topology, whether they have a colour or not.
 
-List the states that are checked although they have no colour: normal operation and tolerated failures.
+With ``tolerate: {links: 1}`` and three links, there are three tolerated failures besides normal operation.
 
 A failure must get the same verdict whether a colour declares it or ``tolerate`` covers it. Without recovery tables,
-tolerated failures are therefore checked as unnamed colours.
+`implied_failures` therefore lists the tolerated failures, which are checked as unnamed colours.
 
-Relate a topology to ``failures.planned``, in which ``momlint plan`` records what it has planned.
+For ``momlint plan``, `planned_colours` orders and names them. Each colour represents exactly one combination of
+failures, and colours are numbered without gaps. ``failures.planned`` records what was planned, and `is_outdated`
+compares the topology with that record.
 
-List, order and name the colours (failure scenarios) for the failures that a topology must tolerate.
-
-Each colour represents exactly one combination of failures. Colours are numbered without gaps.
+`ColourMap` chooses the colour for a set of failed links, as brokers do in the recovery protocol.
 """
 
 from __future__ import annotations
@@ -40,6 +40,105 @@ MAX_COLOURS = 65_536
 
 #: A shared-risk group: its links and its brokers.
 GroupMembers: TypeAlias = "tuple[tuple[int, ...], tuple[int, ...]]"
+
+
+def implied_failures(
+    topology: Topology, most: int = MAX_IMPLIED, *, walks: bool = False, every: bool = False
+) -> ImpliedFailures:
+    """Return the failures to check in addition to the declared colours. Set `walks` if the message paths matter.
+
+    A topology with recovery tables has none; MOM402 reports its missing colours. Separate checks find disconnected
+    pairs and broken static routes. Without `every`, tolerated failures are listed only if more can go wrong:
+
+    * A topic has a budget, static routes override computed next hops, or clients fail over.
+    * Static routes are withdrawn, or edges change their hubs, while the other next hops stay fixed.
+    * Next hops stay fixed, a topic has a latency budget, and traffic can move to a slower parallel link.
+    """
+    if topology.recovery_rows is not None or topology.recovery_file is not None:
+        return ImpliedFailures()
+    declared = {
+        FailedElements(tuple(colour.failed_links), tuple(colour.failed_brokers))
+        for colour in topology.colours
+        if not colour.incomplete
+    }
+    intact = (FailedElements(),) if topology.colours_declared and FailedElements() not in declared else ()
+    tolerate = topology.tolerate
+    if tolerate is None or not topology.incomplete.isdisjoint(("brokers", "links", "groups", "failures.tolerate")):
+        return ImpliedFailures(intact)
+    has_failover = bool(topology.takeover)
+    has_latency_budget = any(topic.max_latency_ms is not None for topic in topology.topics)
+    has_static_routes = topology.protocol == "shortest-path" and bool(topology.table_rows or hub_routed(topology))
+    links, brokers = list(range(len(topology.links))), len(topology.brokers)
+    slower: frozenset[int] = frozenset()
+    if topology.heals:
+        has_hop_budget = any(topic.max_hops is not None for topic in topology.topics)
+        needs_all = walks or has_failover or has_latency_budget or has_static_routes or has_hop_budget
+    else:
+        needs_all = changes_kept_routes(topology)
+        slower = _with_different_parallel_latency(topology) if has_latency_budget else frozenset()
+    needs_all = needs_all or every
+    if not (needs_all or has_failover or slower):
+        return ImpliedFailures(intact)
+    groups = groups_of(topology)
+    if not (needs_all or has_failover or tolerate.groups):
+        # Other simultaneous failures cannot slow down a message that still arrives.
+        links, brokers = sorted(slower), 0
+    number = count_tolerated(len(links), brokers, tolerate, len(groups))
+    if number > most:
+        return ImpliedFailures(intact, number)
+    failures = []
+    for chosen in tolerated(len(links), brokers, tolerate, groups):
+        failure = FailedElements(tuple(links[link] for link in chosen.links), chosen.brokers)
+        if not any(failure) or failure in declared:
+            continue
+        # Unless all failures matter, keep those that may move a client or move traffic to a slower parallel link.
+        if needs_all or (has_failover and failure.brokers) or not slower.isdisjoint(failure.links):
+            failures.append(failure)
+    return ImpliedFailures((*intact, *failures))
+
+
+def planned_colours(topology: Topology, most: int = MAX_COLOURS, *, named: bool = False) -> list[PlannedColour]:
+    """Return the declared colours, followed by a new colour for each tolerated failure that has none.
+
+    New colours take the smallest free positive integers as names. With `named`, they are named after the failure:
+    ``none``, ``1--2``, ``1--2+4``. The no-failure state always has a colour. Raise `UsageError` if the topology has
+    neither colours nor ``tolerate``, or needs more than `most` colours.
+    """
+    colours: list[PlannedColour] = []
+    if topology.colours_declared:
+        for declared in topology.colours:
+            failure = FailedElements(tuple(declared.failed_links), tuple(declared.failed_brokers))
+            colours.append(PlannedColour(declared.name, failure, declared.place))
+    tolerate = topology.tolerate
+    if tolerate is None:
+        if not colours:
+            raise UsageError(
+                "there is nothing to plan for: the topology has no failure scenarios and no `tolerate`; "
+                "add, for example, `failures: {tolerate: single-link}`"
+            )
+        tolerate = Tolerate()
+    links, brokers = len(topology.links), len(topology.brokers)
+    groups = groups_of(topology)
+    required_count = count_tolerated(links, brokers, tolerate, len(groups))
+    if required_count > most:
+        and_groups = f" and {tolerate.groups} groups" if tolerate.groups else ""
+        of_groups = f" and {len(groups)}" if tolerate.groups else ""
+        asked = f"{tolerate.links} links and {tolerate.brokers} brokers{and_groups} at once"
+        raise UsageError(
+            f"`tolerate` of {describe_cases(tolerate.cases) if tolerate.alternatives else asked}, "
+            f"out of {links} and {brokers}{of_groups}, needs {required_count:,} failure scenarios, "
+            f"but momlint plans at most {most:,}; "
+            "tolerate fewer failures at once, or list the combinations that matter under `failures.colours`"
+        )
+    known = {colour.failure for colour in colours}
+    taken = {colour.name for colour in colours}
+    numbers = _free_names(frozenset(taken))
+    for failure in tolerated(links, brokers, tolerate, groups):
+        if failure not in known:
+            name = name_of_failure(topology, failure, taken) if named else next(numbers)
+            taken.add(name)
+            colours.append(PlannedColour(name, failure))
+    return colours
 
 
 class ColourMap:
@@ -101,61 +200,6 @@ class ImpliedFailures(NamedTuple):
     beyond: int = 0
 
 
-def implied_failures(
-    topology: Topology, most: int = MAX_IMPLIED, *, walks: bool = False, every: bool = False
-) -> ImpliedFailures:
-    """Return the failures to check in addition to the declared colours. Set `walks` if the message paths matter.
-
-    A topology with recovery tables has none; MOM402 reports its missing colours. Separate checks find disconnected
-    pairs and broken static routes. Without `every`, tolerated failures are listed only if more can go wrong:
-
-    * A topic has a budget, static routes override computed next hops, or clients fail over.
-    * Static routes are withdrawn, or edges change their hubs, while the other next hops stay fixed.
-    * Next hops stay fixed, a topic has a latency budget, and traffic can move to a slower parallel link.
-    """
-    if topology.recovery_rows is not None or topology.recovery_file is not None:
-        return ImpliedFailures()
-    declared = {
-        FailedElements(tuple(colour.failed_links), tuple(colour.failed_brokers))
-        for colour in topology.colours
-        if not colour.incomplete
-    }
-    intact = (FailedElements(),) if topology.colours_declared and FailedElements() not in declared else ()
-    tolerate = topology.tolerate
-    if tolerate is None or not topology.incomplete.isdisjoint(("brokers", "links", "groups", "failures.tolerate")):
-        return ImpliedFailures(intact)
-    has_failover = bool(topology.takeover)
-    has_latency_budget = any(topic.max_latency_ms is not None for topic in topology.topics)
-    has_static_routes = topology.protocol == "shortest-path" and bool(topology.table_rows or hub_routed(topology))
-    links, brokers = list(range(len(topology.links))), len(topology.brokers)
-    slower: frozenset[int] = frozenset()
-    if topology.heals:
-        has_hop_budget = any(topic.max_hops is not None for topic in topology.topics)
-        needs_all = walks or has_failover or has_latency_budget or has_static_routes or has_hop_budget
-    else:
-        needs_all = changes_kept_routes(topology)
-        slower = _with_different_parallel_latency(topology) if has_latency_budget else frozenset()
-    needs_all = needs_all or every
-    if not (needs_all or has_failover or slower):
-        return ImpliedFailures(intact)
-    groups = groups_of(topology)
-    if not (needs_all or has_failover or tolerate.groups):
-        # Other simultaneous failures cannot slow down a message that still arrives.
-        links, brokers = sorted(slower), 0
-    number = count_tolerated(len(links), brokers, tolerate, len(groups))
-    if number > most:
-        return ImpliedFailures(intact, number)
-    failures = []
-    for chosen in tolerated(len(links), brokers, tolerate, groups):
-        failure = FailedElements(tuple(links[link] for link in chosen.links), chosen.brokers)
-        if not any(failure) or failure in declared:
-            continue
-        # Unless all failures matter, keep those that may move a client or move traffic to a slower parallel link.
-        if needs_all or (has_failover and failure.brokers) or not slower.isdisjoint(failure.links):
-            failures.append(failure)
-    return ImpliedFailures((*intact, *failures))
-
-
 def with_normal_colour(topology: Topology) -> Topology:
     """Return a topology whose colours are the declared ones, and then normal operation if it is an implied failure.
 
@@ -195,7 +239,7 @@ def always_takes_shortest_paths(topology: Topology) -> bool:
 def selects_failures(topology: Topology) -> bool:
     """Return whether budgets or failover need tolerated failures, and brokers always compute shortest paths.
 
-    `momlint.analysers.routed.cases` then selects the failures that matter, and `implied_failures` need not list any.
+    `momlint.prove.routed.cases` then selects the failures that matter, and `implied_failures` need not list any.
     """
     if topology.tolerate is None or not always_takes_shortest_paths(topology):
         return False
@@ -331,50 +375,6 @@ def tolerated(
 def groups_of(topology: Topology) -> list[GroupMembers]:
     """Return the members of each shared-risk group."""
     return [(tuple(group.links), tuple(group.brokers)) for group in topology.groups]
-
-
-def planned_colours(topology: Topology, most: int = MAX_COLOURS, *, named: bool = False) -> list[PlannedColour]:
-    """Return the declared colours, followed by a new colour for each tolerated failure that has none.
-
-    New colours take the smallest free positive integers as names. With `named`, they are named after the failure:
-    ``none``, ``1--2``, ``1--2+4``. The no-failure state always has a colour. Raise `UsageError` if the topology has
-    neither colours nor ``tolerate``, or needs more than `most` colours.
-    """
-    colours: list[PlannedColour] = []
-    if topology.colours_declared:
-        for declared in topology.colours:
-            failure = FailedElements(tuple(declared.failed_links), tuple(declared.failed_brokers))
-            colours.append(PlannedColour(declared.name, failure, declared.place))
-    tolerate = topology.tolerate
-    if tolerate is None:
-        if not colours:
-            raise UsageError(
-                "there is nothing to plan for: the topology has no failure scenarios and no `tolerate`; "
-                "add, for example, `failures: {tolerate: single-link}`"
-            )
-        tolerate = Tolerate()
-    links, brokers = len(topology.links), len(topology.brokers)
-    groups = groups_of(topology)
-    required_count = count_tolerated(links, brokers, tolerate, len(groups))
-    if required_count > most:
-        and_groups = f" and {tolerate.groups} groups" if tolerate.groups else ""
-        of_groups = f" and {len(groups)}" if tolerate.groups else ""
-        asked = f"{tolerate.links} links and {tolerate.brokers} brokers{and_groups} at once"
-        raise UsageError(
-            f"`tolerate` of {describe_cases(tolerate.cases) if tolerate.alternatives else asked}, "
-            f"out of {links} and {brokers}{of_groups}, needs {required_count:,} failure scenarios, "
-            f"but momlint plans at most {most:,}; "
-            "tolerate fewer failures at once, or list the combinations that matter under `failures.colours`"
-        )
-    known = {colour.failure for colour in colours}
-    taken = {colour.name for colour in colours}
-    numbers = _free_names(frozenset(taken))
-    for failure in tolerated(links, brokers, tolerate, groups):
-        if failure not in known:
-            name = name_of_failure(topology, failure, taken) if named else next(numbers)
-            taken.add(name)
-            colours.append(PlannedColour(name, failure))
-    return colours
 
 
 def has_named_colours(topology: Topology) -> bool:

@@ -22,40 +22,6 @@ from momlint.model.routed.excerpt import MAX_EXPANDED
 from momlint.model.routed.overlay import NO_HOP, NO_ROW, Keys, Packing
 from momlint.model.routed.recovery_tables import RecoveryTable
 
-
-@dataclass(frozen=True, slots=True)
-class Clashes:
-    """Pairs of routes for the same broker, destination and colour (MOM404), as sorted int32 arrays.
-
-    `used` is the first route, which takes effect, and `unused` is the other. `colour` is the first conflicting colour,
-    and `count` is the number of conflicting colours.
-    """
-
-    used: NDArray[np.int32]
-    unused: NDArray[np.int32]
-    colour: NDArray[np.int32]
-    count: NDArray[np.int32]
-
-
-@dataclass(frozen=True, slots=True)
-class ExpandedTables:
-    """The next hops that a `RecoveryTable` defines, with its missing, conflicting and unused routes.
-
-    The base and delta fields are as in `Overlay`. `missing` has one sorted row per (broker, destination) that lacks
-    entries, with next hop `NO_HOP` (MOM405 if reachable). `idle` (int32) lists the routes that have no colour or whose
-    destination is their own broker.
-    """
-
-    base: NDArray[np.int32]
-    base_row: NDArray[np.int32]
-    delta_key: NDArray[np.int64]
-    delta_next: NDArray[np.int32]
-    delta_row: NDArray[np.int32]
-    missing: RecoveryTable
-    clashes: Clashes
-    idle: NDArray[np.int32]
-
-
 #: The total number of cells, routes and listed colours per block of destinations.
 _BLOCK = 1 << 20
 
@@ -91,6 +57,39 @@ def uncondense(table: RecoveryTable, n: int, home: int, held: NDArray[np.bool_] 
         parts.append(part.of_rows(rows))
     del order
     return _merge_parts(table, n, parts)
+
+
+@dataclass(frozen=True, slots=True)
+class Clashes:
+    """Pairs of routes for the same broker, destination and colour (MOM404), as sorted int32 arrays.
+
+    `used` is the first route, which takes effect, and `unused` is the other. `colour` is the first conflicting colour,
+    and `count` is the number of conflicting colours.
+    """
+
+    used: NDArray[np.int32]
+    unused: NDArray[np.int32]
+    colour: NDArray[np.int32]
+    count: NDArray[np.int32]
+
+
+@dataclass(frozen=True, slots=True)
+class ExpandedTables:
+    """The next hops that a `RecoveryTable` defines, with its missing, conflicting and unused routes.
+
+    The base and delta fields are as in `Overlay`. `missing` has one sorted row per (broker, destination) that lacks
+    entries, with next hop `NO_HOP` (MOM405 if reachable). `idle` (int32) lists the routes that have no colour or whose
+    destination is their own broker.
+    """
+
+    base: NDArray[np.int32]
+    base_row: NDArray[np.int32]
+    delta_key: NDArray[np.int64]
+    delta_next: NDArray[np.int32]
+    delta_row: NDArray[np.int32]
+    missing: RecoveryTable
+    clashes: Clashes
+    idle: NDArray[np.int32]
 
 
 def _by_block(table: RecoveryTable, n: int, step: int) -> tuple[NDArray[np.intp], list[int]]:

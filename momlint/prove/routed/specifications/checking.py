@@ -8,15 +8,9 @@ tracks client connections (broker….state, publisher….pub_bro…, subscriber�
 A formula's variables select its model. A formula with only broker states uses the failover model if the topology
 declares `takeover`. Both logics work on both models, except that the path model has no past-time operators.
 
-Start with `decide_spec` below. `ctl` checks the path model on the overlay, and `alternatives` on all other paths.
-`tolerated` checks it in the tolerated failures.
-`takeover` defines the failover model, `ltl` checks LTL on it, and `properties` builds its standard properties.
-
-Check a formula on the paths that the overlay lacks: those after a failover, over an uplink or after another tie.
-
-A formula must hold on each such path by itself. Paths can be exponentially many, but few differ for one formula. The
-search therefore works back from the destination. At each broker, it keeps one onward path for each combination of
-truth values of the formula's parts.
+`path_model` checks a formula on the paths of the overlay, and `refute_alternatives` on those that it lacks: after a
+failover, over an uplink or after another tie. `tolerated` checks it in the tolerated failures. `failover_model` checks
+the formulas about failover.
 
 `src` and `dest` stay the homes of the clients. Compared with `loc`, they stand for the brokers that serve them.
 """
@@ -103,7 +97,12 @@ def decide_spec(
 
 
 def refute_alternatives(search: WalkSearch, names: SpecVocabulary, formula: Formula) -> SpecTrace | None:
-    """Return a counterexample, if the formula holds in the overlay but not on all paths. Prefer one without a tie."""
+    """Return a counterexample, if the formula holds in the overlay but not on all paths. Prefer one without a tie.
+
+    A formula must hold on each such path by itself. Paths can be exponentially many, but few differ for one formula.
+    The search therefore works back from the destination. At each broker, it keeps one onward path for each combination
+    of truth values of the formula's parts.
+    """
     after_tie = None
     for trace in _Alternatives(search, names, formula).counterexamples():
         if not trace.needs_tie:

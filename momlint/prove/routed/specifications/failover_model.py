@@ -1,3 +1,16 @@
+"""Checks CTL and LTL formulas on the failover model, which tracks the failed broker and the connections of clients.
+
+At most one broker is down, initially none. Any failure state can follow any other. A client moves to the failover
+target one step after its broker fails, and returns one step after it recovers. That step is the X in the standard
+properties.
+
+A state is the pair (previously failed broker, currently failed broker), and (b, n) can step to any (n, m). Its number
+is ``b * size + n``.
+
+For LTL, the brokers that the formula does not mention are merged. They are bisimilar, because any failure state can
+follow any other. The size therefore depends on the formula and not on the number of brokers.
+"""
+
 from __future__ import annotations
 
 from collections.abc import Sequence

@@ -1,40 +1,12 @@
-"""Check CTL formulas on the path of a message.
+"""Checks CTL formulas on the path of a message, such as ``AG loc != b``.
 
-`src`, `dest`, `colour` and `topic` are fixed, and `loc` moves.
-
-`loc` starts at `src` and follows the overlay's next hops. A message that arrives or is dropped stays in place. Every
-state has exactly one successor, so each temporal operator takes a few array passes with pointer doubling. The module
-`alternatives` checks the other paths.
+`src`, `dest`, `colour` and `topic` are fixed. `loc` starts at `src` and follows the overlay's next hops. A message that
+arrives or is dropped stays in place. Every state has exactly one successor, so each temporal operator takes a few array
+passes with pointer doubling.
 
 The checker simplifies the formula for each destination and for each class of colours and sources that it cannot
-distinguish. Most specifications name their endpoints, which leaves one routing column. The module `states` merges the
-paths that a colour shares with normal operation, so that they are checked once.
-
-Check LTL formulas on the failover model.
-
-Brokers that the formula does not mention are merged. They are bisimilar, because any failure state can follow any
-other. The size therefore depends on the formula and not on the number of brokers.
-
-Build the three standard failover properties for every broker of a topology.
-
-G must cover the whole implication. Without brackets, ``G !broker1.state -> X (…)`` means ``(G !broker1.state) -> X
-(…)``. That is vacuously true in any model that starts with its brokers up, even if the right side is contradictory. The
-same applies to ``G (Y !broker1.state & broker1.state) -> X (…)``.
-
-Merge the paths of all colours to a destination into one small graph.
-
-A broker whose normal path meets no changed next hop has the same path in a colour, and so satisfies the same formulas.
-The graph therefore has one state for each broker in normal operation, and a further state only where a colour changes
-the broker's path.
-
-Define the failover model, which tracks the failed broker and client connections, and check CTL on it.
-
-At most one broker is down, initially none. Any failure state can follow any other. A client moves to the failover
-target one step after its broker fails, and returns one step after it recovers. That step is the X in the standard
-properties.
-
-A state is the pair (previously failed broker, currently failed broker), and (b, n) can step to any (n, m). Its number
-is ``b * size + n``.
+distinguish. Most specifications name their endpoints, which leaves one routing column. `path_states` merges the paths
+that a colour shares with normal operation, so that they are checked once.
 """
 
 from __future__ import annotations
@@ -408,6 +380,10 @@ class PathStates(NamedTuple):
     """The states of the messages for one destination, with the broker `loc` and the `successor` of each.
 
     The first `n` states are the brokers in normal operation. Each of the others has a `colour`.
+
+    A broker whose normal path meets no changed next hop has the same path in a colour, and so satisfies the same
+    formulas. The graph therefore has one state for each broker in normal operation, and a further state only where a
+    colour changes the broker's path.
     """
 
     n: int

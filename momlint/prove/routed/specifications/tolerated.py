@@ -1,18 +1,10 @@
-"""Exempt the same messages from a specification in a planned colour as in its tolerated failure.
+"""Checks a formula in the tolerated failures that have no colour.
 
-Those are the messages with an end that no working broker serves, and those whose route ``unprotected`` lets it cut.
+Each route selects its own failures, as for a budget (see `momlint.prove.routed.cases`). A failure that spares its ends,
+its paths and the brokers whose state the formula reads cannot change the formula's value. A message is skipped if an
+end has no working broker, or if ``unprotected`` lets the failure cut its route.
 
-Check a formula in the tolerated failures that have no colour.
-
-Each route selects its own failures, as for a budget (see `momlint.prove.routed.cases`). A failure that
-spares its ends, its paths and the brokers whose state the formula reads cannot change the formula's value. A message is
-skipped if an end has no working broker, or if ``unprotected`` lets the failure cut its route.
-
-Omits the destinations of a specification that two earlier twins stand for.
-
-Exchanging two twins maps each path to an equivalent one (see `momlint.prove.routed.budgets.reductions`). If no formula
-tells them apart, a counterexample with a later twin as its destination has an earlier image. Two twins remain, because
-one of them may be the source.
+`with_planned_exemptions` skips the same messages in a planned colour as in its tolerated failure.
 """
 
 from __future__ import annotations
@@ -55,53 +47,6 @@ CUT_SEARCH_FROM = 100
 
 #: Twins stand for each other if the formulas read more destinations than this.
 TWINS_FROM = 16
-
-
-def with_planned_exemptions(names: SpecVocabulary, topology: Topology, overlay: Overlay) -> SpecVocabulary:
-    """Add the exempt messages to the names of a topology. The overlay starts with its colours."""
-    if topology.planned is None or topology.recovery_rows is None or not topology.specs:
-        return names
-    planned = [number for number, colour in enumerate(topology.colours) if colour.name in topology.planned.scenarios]
-    return replace(names, exempt=(*_unserved(topology, overlay, planned), *_cut_off(topology, overlay, planned)))
-
-
-def _unserved(topology: Topology, overlay: Overlay, planned: list[int]) -> Iterator[ExemptMessages]:
-    down = overlay.failed_broker[planned]
-    for home in np.flatnonzero(down.any(axis=0)).tolist():
-        for role in ROLES:
-            is_unserved = down[:, [home, *targets_of(topology.takeover, home, role)]].all(axis=1)
-            if colours := frozenset(np.array(planned)[is_unserved].tolist()):
-                ends = frozenset([home])
-                yield ExemptMessages(colours, *((ends, None) if role == "publishers" else (None, ends)))
-
-
-def _cut_off(topology: Topology, overlay: Overlay, planned: list[int]) -> Iterator[ExemptMessages]:
-    if not topology.unprotected:
-        return
-    routes = np.arange(overlay.keys.cells)
-    for colour in planned:
-        is_exempt = unprotected_cuts(topology, overlay, colour, routes).exempt.reshape(overlay.n, overlay.n)
-        sources_of: dict[bytes, list[int]] = defaultdict(list)
-        for source in np.flatnonzero(is_exempt.any(axis=1)).tolist():
-            sources_of[is_exempt[source].tobytes()].append(source)
-        for sources in sources_of.values():
-            dests = np.flatnonzero(is_exempt[sources[0]]).tolist()
-            yield ExemptMessages(frozenset([colour]), frozenset(sources), frozenset(dests))
-
-
-class ToleratedViolation(NamedTuple):
-    """A tolerated failure, and a path on which the formula is then false."""
-
-    failure: Failure
-    trace: SpecTrace
-
-
-class _Route(NamedTuple):
-    """The homes of a message's clients, and its topic or -1."""
-
-    source: int
-    dest: int
-    topic: int
 
 
 class ToleratedSearch:
@@ -290,6 +235,56 @@ class ToleratedSearch:
         return bool(unprotected_cuts(self._topology, overlay, 0, pairs).exempt[0])
 
 
+def with_planned_exemptions(names: SpecVocabulary, topology: Topology, overlay: Overlay) -> SpecVocabulary:
+    """Add the exempt messages to the names of a topology. The overlay starts with its colours.
+
+    Those are the messages with an end that no working broker serves, and those whose route ``unprotected`` lets it cut.
+    """
+    if topology.planned is None or topology.recovery_rows is None or not topology.specs:
+        return names
+    planned = [number for number, colour in enumerate(topology.colours) if colour.name in topology.planned.scenarios]
+    return replace(names, exempt=(*_unserved(topology, overlay, planned), *_cut_off(topology, overlay, planned)))
+
+
+def _unserved(topology: Topology, overlay: Overlay, planned: list[int]) -> Iterator[ExemptMessages]:
+    down = overlay.failed_broker[planned]
+    for home in np.flatnonzero(down.any(axis=0)).tolist():
+        for role in ROLES:
+            is_unserved = down[:, [home, *targets_of(topology.takeover, home, role)]].all(axis=1)
+            if colours := frozenset(np.array(planned)[is_unserved].tolist()):
+                ends = frozenset([home])
+                yield ExemptMessages(colours, *((ends, None) if role == "publishers" else (None, ends)))
+
+
+def _cut_off(topology: Topology, overlay: Overlay, planned: list[int]) -> Iterator[ExemptMessages]:
+    if not topology.unprotected:
+        return
+    routes = np.arange(overlay.keys.cells)
+    for colour in planned:
+        is_exempt = unprotected_cuts(topology, overlay, colour, routes).exempt.reshape(overlay.n, overlay.n)
+        sources_of: dict[bytes, list[int]] = defaultdict(list)
+        for source in np.flatnonzero(is_exempt.any(axis=1)).tolist():
+            sources_of[is_exempt[source].tobytes()].append(source)
+        for sources in sources_of.values():
+            dests = np.flatnonzero(is_exempt[sources[0]]).tolist()
+            yield ExemptMessages(frozenset([colour]), frozenset(sources), frozenset(dests))
+
+
+class ToleratedViolation(NamedTuple):
+    """A tolerated failure, and a path on which the formula is then false."""
+
+    failure: Failure
+    trace: SpecTrace
+
+
+class _Route(NamedTuple):
+    """The homes of a message's clients, and its topic or -1."""
+
+    source: int
+    dest: int
+    topic: int
+
+
 def _with_homes(atom: Atom, source: int, dest: int) -> Atom:
     if isinstance(atom, VariableIn) and atom.variable in ("src", "dest"):
         return TruthValue((source if atom.variable == "src" else dest) in atom.values)
@@ -309,7 +304,12 @@ def _with_message(atom: Atom, message: TracedMessage, down: frozenset[int]) -> A
 def without_twins(
     topology: Topology, overlay: Overlay, names: SpecVocabulary, formulas: Sequence[Formula], dests: Sequence[int]
 ) -> list[int]:
-    """Return those of some ascending destinations that can give the first counterexample of a formula."""
+    """Return those of some ascending destinations that can give the first counterexample of a formula.
+
+    Exchanging two twins maps each path to an equivalent one (see `momlint.prove.routed.budgets.reductions`). If no
+    formula tells them apart, a counterexample with a later twin as its destination has an earlier image. Two twins
+    remain, because one of them may be the source.
+    """
     if len(dests) <= TWINS_FROM:
         return [*dests]
     classes = classes_of(BudgetModel(topology, overlay, skips_dead_ends=False))

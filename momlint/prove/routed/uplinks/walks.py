@@ -1,16 +1,15 @@
-"""Follow messages over every tie, uplink and failover target, for specifications and custom rules.
-
-The overlay holds one path for each route. `WalkSearch.route_groups` lists the routes between the brokers that serve
-some clients, and `WalkSearch.walks` gives all their paths. Edges that use the same hub form one group if the caller
-cannot tell them apart, so a thousand edges at each of two hubs need four searches and not four million.
-
-Follow a message over chosen uplinks.
+"""Follows messages over every uplink, tie and failover target. The overlay holds only one path for each route.
 
 Suppose that the edge ``mill`` has uplinks to the hubs ``east`` and ``west``. A message from ``office`` then has two
 paths: the one to ``east`` followed by that uplink, and the same for ``west``. The part in the core is a *crossing*. It
 follows the routes for the hub, so all edges of a hub share it, except those with routes of their own.
 
 A link between two edges is no uplink. It is always open, and carries their messages while it works.
+
+`UplinkNetwork` follows a message over chosen uplinks. For specifications and custom rules, `WalkSearch.route_groups`
+lists the routes between the brokers that serve some clients, and `WalkSearch.walks` gives all their paths. Edges that
+use the same hub form one group if the caller cannot tell them apart, so a thousand edges at each of two hubs need four
+searches and not four million.
 """
 
 from __future__ import annotations
@@ -38,56 +37,122 @@ if TYPE_CHECKING:
     from momlint.model.topology.resolved import Topology
 
 
-class Attachment(NamedTuple):
-    """One way in which a broker joins the core. A broker of the core is its own `hub`, and has no `arcs`."""
+class UplinkNetwork:
+    """The attachments of a topology's brokers, and the paths between their hubs."""
 
-    broker: int
-    hub: int
-    arcs: tuple[Arc, ...] = ()
-    #: Whether the broker has other uplinks.
-    is_choice: bool = False
+    def __init__(self, model: BudgetModel) -> None:
+        self.model = model
+        self.is_core = [broker.transit for broker in model.topology.brokers]
+        self.core_arcs = [arc for arc in model.arcs if self.is_core[arc.tail] and self.is_core[arc.head]]
+        self._core_links = frozenset(arc.link for arc in self.core_arcs)
+        #: The arcs between two edges, by their tail and head.
+        self.direct: dict[tuple[int, int], list[Arc]] = {}
+        for arc in model.arcs:
+            if not self.is_core[arc.tail] and not self.is_core[arc.head]:
+                self.direct.setdefault((arc.tail, arc.head), []).append(arc)
+        self._attachments: dict[tuple[int, Role], list[Attachment]] = {}
+        self._towards: dict[Target, Towards] = {}
+        self._crossings: dict[tuple[int, Target, Scenario], Choices] = {}
+        self._has_own_routes = cache(self._finds_own_routes)
+        self.in_core = cache(self._in_core)
 
-    def works(self, failed: Failure) -> bool:
-        """Return whether the broker, the uplink and the hub are up."""
-        return self.broker not in failed.brokers and not any(map(failed.stops, self.arcs))
+    def attachments(self, broker: int, role: Role) -> list[Attachment]:
+        """Return the ways in which a broker sends its publishers' messages, or receives those of its subscribers."""
+        if self.is_core[broker]:
+            return [Attachment(broker, broker)]
+        if (broker, role) not in self._attachments:
+            uplinks = sorted(self.model.uplinks(broker, role), key=lambda uplink: uplink[1].link)
+            self._attachments[broker, role] = [
+                Attachment(broker, hub, (arc,), is_choice=len(uplinks) > 1) for hub, arc in uplinks
+            ]
+        return self._attachments[broker, role]
 
+    def target(self, last: Attachment) -> Target:
+        """Return the end of the crossings that lead to an attachment."""
+        return Target(last.hub, last.broker if last.arcs and self._has_own_routes(last.broker) else None)
 
-class RouteEnd(NamedTuple):
-    """The clients of `home` at the broker `server`, in some `colours`.
+    def _finds_own_routes(self, edge: int) -> bool:
+        """Return whether the routes for an edge differ from those for its hubs."""
+        if not self.model.has_recovery:
+            return edge in self.model.edge_rows
+        uplinks = self.model.uplinks(edge, "subscribers")
+        if len(uplinks) > 1:
+            return False
+        hub, _ = uplinks[0]
+        is_compared = np.array(self.is_core)
+        is_compared[hub] = False
+        tables = []
+        for dest in (edge, hub):
+            part = blocks.towards(self.model.overlay, blocks.DestinationBlock(dest, dest + 1))
+            colours, _, brokers = part.keys.split(part.delta_key)
+            deltas = np.array((colours, brokers, part.delta_next))[:, is_compared[brokers]]
+            tables.append(np.append(part.base[dest][is_compared], deltas))
+        return not np.array_equal(tables[0], tables[1])
 
-    `attachment` is None if an edge has no working uplink, or if a publisher's broker is down.
-    """
+    def _in_core(self, failed: Failure) -> Failure:
+        """Return the part of a failure that can change a crossing."""
+        brokers = frozenset(broker for broker in failed.brokers if self.is_core[broker])
+        return Failure(failed.links & self._core_links, brokers)
 
-    home: int
-    server: int
-    attachment: Attachment | None
-    colours: int
+    def crossings(self, source: int, target: Target, scenario: Scenario) -> Choices:
+        """Return the paths from one working hub to another."""
+        model, (failed, colour) = self.model, scenario
+        towards = self.towards(target)
+        if model.has_recovery:
+            assert colour is not None
+            failed = self.in_core(failed)
+            key = source, target, Scenario(failed, colour if colour in towards.changing_colours else None)
+            if key not in self._crossings:
+                self._crossings[key] = towards.by_recovery_tables(source, colour, failed)
+            return self._crossings[key]
+        if any(failed) and not model.replaces_tables:
+            normal = self.crossings(source, target, Scenario(NOTHING_FAILED))
+            if failed.links.isdisjoint(normal.links) and failed.brokers.isdisjoint(normal.brokers):
+                return normal
+        # A route whose next hop is an edge can be withdrawn, so only shortest paths ignore the failures of edges.
+        is_computed = target.edge is None and not model.leaves_shortest_paths(target.hub)
+        key = source, target, Scenario(self.in_core(failed) if is_computed else failed)
+        if key not in self._crossings:
+            self._crossings[key] = towards.choices(source, key[2].failed, has_failure=any(failed))
+        return self._crossings[key]
 
+    def towards(self, target: Target) -> Towards:
+        """Return the search for the crossings that end at a target."""
+        if target not in self._towards:
+            self._towards[target] = Towards(self.model, *target)
+        return self._towards[target]
 
-class RouteGroup(NamedTuple):
-    """The routes from some ends to some others, which share the path between their hubs.
+    def are_joined(self, first: Attachment, last: Attachment, failed: Failure) -> bool:
+        """Return whether working links lead from the hub of one attachment to that of another."""
+        shortest = self.towards(Target(last.hub)).shortest_choices(first.hub, self.in_core(failed))
+        return first.hub == last.hub or bool(shortest.steps[first.hub])
 
-    `first` and `last` are one of those routes, and `colours` holds the colours of all.
-    """
+    def working(self, broker: int, role: Role, failed: Failure) -> list[Attachment]:
+        """Return the `attachments` that a failure spares."""
+        return [attachment for attachment in self.attachments(broker, role) if attachment.works(failed)]
 
-    first: RouteEnd
-    last: RouteEnd
-    firsts: Sequence[RouteEnd]
-    lasts: Sequence[RouteEnd]
-    colours: int
+    def ends(self, source: int, dest: int, failed: Failure) -> list[tuple[Attachment, Attachment]]:
+        """Return each pair of working attachments. There is none while a direct link works."""
+        if not all(map(failed.stops, self.direct.get((source, dest), ()))):
+            return []
+        return list(product(self.working(source, "publishers", failed), self.working(dest, "subscribers", failed)))
 
-    def example(
-        self, colours: int, exempt: Callable[[int, int], int] = lambda *_: 0
-    ) -> tuple[RouteEnd, RouteEnd, int] | None:
-        """Return a route of the group and its first colour among some, or None if no route has any of them.
+    def paths(self, source: int, dest: int, scenario: Scenario) -> list[UplinkPath]:
+        """Return the path over each pair of `ends`, on which each tie goes to the first broker."""
+        paths = []
+        for first, last in self.ends(source, dest, scenario.failed):
+            choices = self.crossings(first.hub, self.target(last), scenario)
+            crossing = first_path(choices)
+            paths.append(UplinkPath(first, last, crossing, choices.own_path() if crossing is None else ()))
+        return paths
 
-        `exempt` returns the colours to skip for two homes.
-        """
-        for first, last in _distinct_pairs(self.firsts, self.lasts):
-            shared = first.colours & last.colours & colours
-            if shared and (shared := shared & ~exempt(first.home, last.home)):
-                return first, last, first_colour(shared)
-        return None
+    def length(self, path: UplinkPath, measure: Measure) -> int:
+        """Return the hops of a path, or its latency in the model's unit."""
+        return self.model.start(measure, path.first.broker) + length_of(path.arcs, measure)
+
+    def describe(self, path: UplinkPath) -> str:
+        """Describe the choices of a path, as in "`mill` uses its uplink `mill--east`"."""
+        return describe_uplinks(self.model.topology, path.uplinks)
 
 
 class WalkSearch:
@@ -212,6 +277,58 @@ class WalkSearch:
         return [end for end in ends if end.colours]
 
 
+class Attachment(NamedTuple):
+    """One way in which a broker joins the core. A broker of the core is its own `hub`, and has no `arcs`."""
+
+    broker: int
+    hub: int
+    arcs: tuple[Arc, ...] = ()
+    #: Whether the broker has other uplinks.
+    is_choice: bool = False
+
+    def works(self, failed: Failure) -> bool:
+        """Return whether the broker, the uplink and the hub are up."""
+        return self.broker not in failed.brokers and not any(map(failed.stops, self.arcs))
+
+
+class RouteEnd(NamedTuple):
+    """The clients of `home` at the broker `server`, in some `colours`.
+
+    `attachment` is None if an edge has no working uplink, or if a publisher's broker is down.
+    """
+
+    home: int
+    server: int
+    attachment: Attachment | None
+    colours: int
+
+
+class RouteGroup(NamedTuple):
+    """The routes from some ends to some others, which share the path between their hubs.
+
+    `first` and `last` are one of those routes, and `colours` holds the colours of all.
+    """
+
+    first: RouteEnd
+    last: RouteEnd
+    firsts: Sequence[RouteEnd]
+    lasts: Sequence[RouteEnd]
+    colours: int
+
+    def example(
+        self, colours: int, exempt: Callable[[int, int], int] = lambda *_: 0
+    ) -> tuple[RouteEnd, RouteEnd, int] | None:
+        """Return a route of the group and its first colour among some, or None if no route has any of them.
+
+        `exempt` returns the colours to skip for two homes.
+        """
+        for first, last in _distinct_pairs(self.firsts, self.lasts):
+            shared = first.colours & last.colours & colours
+            if shared and (shared := shared & ~exempt(first.home, last.home)):
+                return first, last, first_colour(shared)
+        return None
+
+
 def brokers_of(source: int, arcs: Sequence[Arc]) -> tuple[int, ...]:
     """Return the brokers of a path. If it loops, the last one occurs twice."""
     return (source, *(arc.head for arc in arcs))
@@ -284,124 +401,6 @@ class UplinkPath(NamedTuple):
     def uplinks(self) -> tuple[Uplink, ...]:
         """Return the link that each of the `choices` uses."""
         return tuple(Uplink(end.broker, end.arcs[0].link) for end in self.choices)
-
-
-class UplinkNetwork:
-    """The attachments of a topology's brokers, and the paths between their hubs."""
-
-    def __init__(self, model: BudgetModel) -> None:
-        self.model = model
-        self.is_core = [broker.transit for broker in model.topology.brokers]
-        self.core_arcs = [arc for arc in model.arcs if self.is_core[arc.tail] and self.is_core[arc.head]]
-        self._core_links = frozenset(arc.link for arc in self.core_arcs)
-        #: The arcs between two edges, by their tail and head.
-        self.direct: dict[tuple[int, int], list[Arc]] = {}
-        for arc in model.arcs:
-            if not self.is_core[arc.tail] and not self.is_core[arc.head]:
-                self.direct.setdefault((arc.tail, arc.head), []).append(arc)
-        self._attachments: dict[tuple[int, Role], list[Attachment]] = {}
-        self._towards: dict[Target, Towards] = {}
-        self._crossings: dict[tuple[int, Target, Scenario], Choices] = {}
-        self._has_own_routes = cache(self._finds_own_routes)
-        self.in_core = cache(self._in_core)
-
-    def attachments(self, broker: int, role: Role) -> list[Attachment]:
-        """Return the ways in which a broker sends its publishers' messages, or receives those of its subscribers."""
-        if self.is_core[broker]:
-            return [Attachment(broker, broker)]
-        if (broker, role) not in self._attachments:
-            uplinks = sorted(self.model.uplinks(broker, role), key=lambda uplink: uplink[1].link)
-            self._attachments[broker, role] = [
-                Attachment(broker, hub, (arc,), is_choice=len(uplinks) > 1) for hub, arc in uplinks
-            ]
-        return self._attachments[broker, role]
-
-    def target(self, last: Attachment) -> Target:
-        """Return the end of the crossings that lead to an attachment."""
-        return Target(last.hub, last.broker if last.arcs and self._has_own_routes(last.broker) else None)
-
-    def _finds_own_routes(self, edge: int) -> bool:
-        """Return whether the routes for an edge differ from those for its hubs."""
-        if not self.model.has_recovery:
-            return edge in self.model.edge_rows
-        uplinks = self.model.uplinks(edge, "subscribers")
-        if len(uplinks) > 1:
-            return False
-        hub, _ = uplinks[0]
-        is_compared = np.array(self.is_core)
-        is_compared[hub] = False
-        tables = []
-        for dest in (edge, hub):
-            part = blocks.towards(self.model.overlay, blocks.DestinationBlock(dest, dest + 1))
-            colours, _, brokers = part.keys.split(part.delta_key)
-            deltas = np.array((colours, brokers, part.delta_next))[:, is_compared[brokers]]
-            tables.append(np.append(part.base[dest][is_compared], deltas))
-        return not np.array_equal(tables[0], tables[1])
-
-    def _in_core(self, failed: Failure) -> Failure:
-        """Return the part of a failure that can change a crossing."""
-        brokers = frozenset(broker for broker in failed.brokers if self.is_core[broker])
-        return Failure(failed.links & self._core_links, brokers)
-
-    def crossings(self, source: int, target: Target, scenario: Scenario) -> Choices:
-        """Return the paths from one working hub to another."""
-        model, (failed, colour) = self.model, scenario
-        towards = self.towards(target)
-        if model.has_recovery:
-            assert colour is not None
-            failed = self.in_core(failed)
-            key = source, target, Scenario(failed, colour if colour in towards.changing_colours else None)
-            if key not in self._crossings:
-                self._crossings[key] = towards.by_recovery_tables(source, colour, failed)
-            return self._crossings[key]
-        if any(failed) and not model.replaces_tables:
-            normal = self.crossings(source, target, Scenario(NOTHING_FAILED))
-            if failed.links.isdisjoint(normal.links) and failed.brokers.isdisjoint(normal.brokers):
-                return normal
-        # A route whose next hop is an edge can be withdrawn, so only shortest paths ignore the failures of edges.
-        is_computed = target.edge is None and not model.leaves_shortest_paths(target.hub)
-        key = source, target, Scenario(self.in_core(failed) if is_computed else failed)
-        if key not in self._crossings:
-            self._crossings[key] = towards.choices(source, key[2].failed, has_failure=any(failed))
-        return self._crossings[key]
-
-    def towards(self, target: Target) -> Towards:
-        """Return the search for the crossings that end at a target."""
-        if target not in self._towards:
-            self._towards[target] = Towards(self.model, *target)
-        return self._towards[target]
-
-    def are_joined(self, first: Attachment, last: Attachment, failed: Failure) -> bool:
-        """Return whether working links lead from the hub of one attachment to that of another."""
-        shortest = self.towards(Target(last.hub)).shortest_choices(first.hub, self.in_core(failed))
-        return first.hub == last.hub or bool(shortest.steps[first.hub])
-
-    def working(self, broker: int, role: Role, failed: Failure) -> list[Attachment]:
-        """Return the `attachments` that a failure spares."""
-        return [attachment for attachment in self.attachments(broker, role) if attachment.works(failed)]
-
-    def ends(self, source: int, dest: int, failed: Failure) -> list[tuple[Attachment, Attachment]]:
-        """Return each pair of working attachments. There is none while a direct link works."""
-        if not all(map(failed.stops, self.direct.get((source, dest), ()))):
-            return []
-        return list(product(self.working(source, "publishers", failed), self.working(dest, "subscribers", failed)))
-
-    def paths(self, source: int, dest: int, scenario: Scenario) -> list[UplinkPath]:
-        """Return the path over each pair of `ends`, on which each tie goes to the first broker."""
-        paths = []
-        for first, last in self.ends(source, dest, scenario.failed):
-            choices = self.crossings(first.hub, self.target(last), scenario)
-            crossing = first_path(choices)
-            paths.append(UplinkPath(first, last, crossing, choices.own_path() if crossing is None else ()))
-        return paths
-
-    def length(self, path: UplinkPath, measure: Measure) -> int:
-        """Return the hops of a path, or its latency in the model's unit."""
-        return self.model.start(measure, path.first.broker) + length_of(path.arcs, measure)
-
-    def describe(self, path: UplinkPath) -> str:
-        """Describe the choices of a path, as in "`mill` uses its uplink `mill--east`"."""
-        return describe_uplinks(self.model.topology, path.uplinks)
 
 
 def length_of(arcs: Iterable[Arc], measure: Measure) -> int:

@@ -3,14 +3,13 @@
 import pytest
 
 import momlint
-from momlint.model.routed import budgets
+from momlint.model.routed import budgets, required_routes
 from momlint.model.routed.required_routes import placed
 from momlint.model.topology.takeover import FailoverTargets
 from momlint.prove.routed import cases, listed_failures, tolerance
 from momlint.prove.routed.budgets import reductions
 from momlint.prove.routed.budgets.longest import Choices
 from momlint.prove.routed.graph import engine as stubs
-from momlint.prove.routed.graph import latency
 from momlint.prove.routed.next_hops import build
 from momlint.prove.routed.recovery import colours
 from momlint.solvers.routed import engine, witnesses
@@ -56,7 +55,7 @@ brokers: [a, b, c]
 links: [{between: [a, b], cost: 2}, [a, c], [c, b]]
 topics: {t: {publishers: [a], subscribers: [b], max_hops: 1}}
 """
-PLACED = placed
+PLACED, STATIC_ENTRIES = placed, build.static_entries
 
 
 def confirmation(report):
@@ -69,16 +68,20 @@ def at_last_target(overlay, colour, broker, takeover, role):
     return PLACED(overlay, colour, broker, backwards, role)
 
 
+def no_static_entries(topology):
+    return build.StaticEntries._make(values[:0] for values in STATIC_ENTRIES(topology))
+
+
 def no_failures(*_):
     return colours.ImpliedFailures()
 
 
 #: A faulty topology, and the attribute and value that hide its fault from the rules.
 BUGS = {
-    "healing overrides static rows": (STATIC, (build, "_with_static_routes", lambda _, overlay, __: overlay)),
+    "healing overrides static rows": (STATIC, (build, "static_entries", no_static_entries)),
     "the last takeover target wins": (
         FAILOVER.replace("tolerate: {brokers: 1, among: [a]}", "colours: {red: [a]}"),
-        (latency, "placed", at_last_target),
+        (required_routes, "placed", at_last_target),
     ),
     "no tie loses a message": (
         SQUARE + "routing: {tables: {c: {a: [d]}}}\n",

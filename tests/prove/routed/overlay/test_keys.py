@@ -68,13 +68,12 @@ def test_no_brokers() -> None:
 #: positions, automaton states, work units and decimals.
 WITH_ARITHMETIC_OF_THEIR_OWN = {
     "model/routed/overlay.py",
+    "prove/certificates/routed/costs.py",
     "prove/certificates/routed/form.py",
-    "prove/certificates/routed/checker.py",
-    "prove/certificates/routed/checker.py",
+    "prove/certificates/routed/inputs.py",
+    "prove/routed/specifications/failover_model.py",
     "prove/routed/specifications/path_model.py",
     "prove/routed/specifications/traces.py",
-    "prove/routed/specifications/path_model.py",
-    "prove/routed/specifications/path_model.py",
     "rules/routed/reports.py",
     # sequence numbers that wrap, and ends of an interface
     "rules/protocols/flooding/explore.py",
@@ -103,7 +102,8 @@ def _packs_or_splits(node: ast.AST) -> bool:
 @pytest.mark.slow
 def test_no_other_module_packs_or_splits() -> None:
     found = {}
-    for file in sorted(PACKAGE.glob("analysers/routed/**/*.py")) + sorted(PACKAGE.glob("run/workers/*.py")):
+    patterns = ("**/routed/**/*.py", "rules/protocols/flooding/*.py", "run/workers/*.py")
+    for file in sorted(file for pattern in patterns for file in PACKAGE.glob(pattern)):
         name = file.relative_to(PACKAGE).as_posix()
         if name not in WITH_ARITHMETIC_OF_THEIR_OWN:
             tree = ast.parse(file.read_text(encoding="utf-8"))
