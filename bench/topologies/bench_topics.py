@@ -150,7 +150,7 @@ def _seconds_to_send(file: Path) -> float:
     """Return the CPU seconds to pack and to load one item of a topology."""
     from momlint.base.access import Access
     from momlint.checking.reading import open_bytes
-    from momlint.model.bridged.form import net_of
+    from momlint.model.bridged.network import net_of
     from momlint.run.workers.pool import packed, unpacked
     from momlint.source.garbage_collector import collector_paused
 

@@ -1,8 +1,15 @@
-"""Checks topology files and deployments and builds the report. A failure in one input never affects the others.
+"""Checks topology files and deployments, and builds the report. A failure in one input never affects the others.
 
-Start with `momlint.checking.pipeline`, which shows the stages of a check in order. `momlint.checking.analysing` calls the
-analysers, `momlint.checking.verdict` decides the verdict, and `momlint.checking.merging` builds the report. Most other modules
-hold a pass, which adjusts the result of one input.
+Start with `pipeline`, which runs the stages in order. A *unit* is one topology file or one deployment.
+
+| Stage | Modules |
+|---|---|
+| Read and validate | `units` groups the input files, and `reading` opens one unit |
+| Analyse | `analysing` calls the analysers, and `precedence` drops the findings that others supersede |
+| Adjust | `adjusting` runs the passes, `requirements` relates findings to ``topics``, and `advice` finds causes |
+| Decide | `merging` builds the report, with `suppressions`, `baseline`, `verdict` and `one_cause` |
+
+The stages share `options` and `results`. `large_tables` checks a file with very many topics in slices.
 """
 
 from momlint.checking.merging import merge, report_of_problems
@@ -18,7 +25,7 @@ from momlint.checking.pipeline import (
 )
 from momlint.checking.results import FileResult, guarded, undecided_file
 from momlint.model.units import Unit
-from momlint.prove.interface import FleetServices, Tables
+from momlint.rules.interface import FleetServices, Tables
 
 __all__ = [
     "STDIN",

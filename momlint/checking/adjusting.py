@@ -1,12 +1,16 @@
-"""The passes of a check that try no edit. `momlint.checking.pipeline` adds those that search for causes.
+"""Adjusts the findings of one input in *passes*. A pass is a function that takes a result and returns it.
 
-Passes and trials check variants of an input with `analyse_input` or `analyse_without_search`.
+1. `analyse_input` runs the analysers. Its passes relate the findings to the requirements, apply the ``ignore`` entries,
+   and collect the findings of all topologies in one list.
+2. `locate_findings` accounts for unread input, and moves each finding into the user's files. For example, a finding in
+   a generated ``mosquitto.conf`` moves to the line of the Compose file that sets the value.
 
-The steps that broker configuration adds to a check. `momlint.deployments.checks` implements them.
+None of these passes tries an edit, so a trial can run them too. `momlint.checking.pipeline` adds those that do.
 
-That package uses this one, so `deployment_passes` loads it by name, as the registries load products and formats.
+Broker configuration needs further passes. `DeploymentPasses` declares them, and `momlint.deployments.checks` implements
+them. That package imports this one, so `deployment_passes` loads it by name.
 
-Keeps test data out of the verdict. A fixture is often wrong on purpose, and nothing deploys it.
+`as_undeployed` keeps test data out of the verdict. A fixture is often wrong on purpose, and nothing deploys it.
 """
 
 from __future__ import annotations
@@ -26,7 +30,7 @@ from momlint.findings import Finding, Proof, Severity, Summary
 from momlint.findings.meaning import FindingRole, Hypothesis, Meaning
 from momlint.model.opened import Opened, located_gaps, raw_gaps
 from momlint.model.units import Unit
-from momlint.prove.interface import FleetServices
+from momlint.rules.interface import FleetServices
 from momlint.source.workspace import Workspace
 
 if TYPE_CHECKING:

@@ -1,15 +1,28 @@
-"""Run the checks on opened topologies and locate their findings.
+"""Runs the analysers on the topologies of one input, and turns their results into findings with a file and a line.
 
-The readers report *problems*, which already have a file and a span. The analysers report *drafts*, which refer to an
-entry of the topology. `analyse_topologies` turns both into findings, and adds up what the analysers have proved.
+The readers report *problems*, which already have a location. The analysers report *drafts*, which refer to an entry of
+the topology. `analyse_topologies` makes findings of both, and adds up what the analysers have proved. In this
+``topology.yaml``, the link does not forward ``orders/#``:
 
-Finds the loops that the user has accepted, so that the search can go on after them.
+    routing: {protocol: relay, syntax: mqtt}
+    brokers: [plant, cloud]
+    links: [{from: plant, to: cloud, topics: ["alarms/#"]}]
+    topics:
+      "alarms/#": {publishers: [plant], subscribers: [cloud]}
+      "orders/#": {publishers: [plant], subscribers: [cloud]}
 
-Decides during a check whether a finding will fail the run. Such a run needs less search.
+>>> opened = open_input("topology.yaml", Options(), ALONE)
+>>> (analysed,) = analyse_topologies(opened, Options(), ALONE).by_topology
+>>> [(finding.code, finding.file) for finding in analysed.findings]
+[('MOM803', 'topology.yaml')]
+>>> [(entry.topic, sorted(entry.violated)) for entry in analysed.requirements]
+[('alarms/#', []), ('orders/#', ['MOM803'])]
 
-The answers err towards "no", so that hiding a finding never hides another.
+The analysers also get two hints about the user's settings:
 
-Reads and validates one unit, within the time limit for reading.
+- `ReportedErrors` says whether a finding will fail the run, because such a run needs less search. It errs towards "no",
+  so that hiding one finding never hides another.
+- `accepted_loops` says which loops the user has accepted, so that the search goes on after them.
 """
 
 from __future__ import annotations
@@ -59,10 +72,9 @@ from momlint.findings import (
 from momlint.findings.catalogue import selector_of
 from momlint.findings.citations import citation
 from momlint.findings.verdict import Limit, Property
-from momlint.prove.interface import Analysis, FleetServices, Outcome, Request
 from momlint.prove.options import Acceptance
 from momlint.rules.analysers import analysers_of
-from momlint.rules.structure import empty_promises
+from momlint.rules.interface import Analysis, FleetServices, Outcome, Request
 
 if TYPE_CHECKING:
     from momlint.model.opened import Opened
@@ -195,6 +207,8 @@ def _run_analysers(
 
 
 def _add_empty_promises(result: FileResult, loaded: LoadedTopology, options: Options) -> None:
+    from momlint.rules.structure import empty_promises  # The hook loads no model if no changed file matters.
+
     rule_lines = {policy.file: policy.lines for policy in options.policies}
     enabled = [policy for policy in options.policies if options.selects_in(loaded.source.file, policy.code)]
     for draft in empty_promises(loaded, options.policies, enabled):

@@ -1,4 +1,8 @@
-"""The options of a check."""
+"""Defines `Options`, the validated settings of a check, and decides from them which rules run.
+
+`momlint.run.options` builds them from the command line and ``momlint.toml``. A *selector* is a rule's code, with its
+kind if it has one. For example, ``ignore=("MOM8",)`` disables ``MOM808/wrong-port``, because selectors match by prefix.
+"""
 
 from __future__ import annotations
 
@@ -17,8 +21,8 @@ from momlint.findings import (
 )
 from momlint.findings.baseline import Baseline
 from momlint.findings.catalogue import is_selected, rule_name, rule_names, selector_named
-from momlint.prove.interface import Request
 from momlint.prove.options import EngineChoice
+from momlint.rules.interface import Request
 from momlint.source.workspace import RenderSettings, Workspace
 
 if TYPE_CHECKING:
@@ -82,7 +86,7 @@ class Options:
     gitignore: bool = True
     #: Whether MOM803 searches for the line to change; see `momlint.checking.advice.corrections`.
     finds_corrections: bool = True
-    #: Whether the findings of a topology file get their root causes; see `momlint.lint.causes`.
+    #: Whether the findings of a topology file get their root causes; see `momlint.checking.advice.causes`.
     finds_root_causes: bool = False
     #: With ``--base``: the edited topology files. The comparison searches for their causes, changed lines first.
     edited_topologies: frozenset[str] = frozenset()
@@ -100,7 +104,7 @@ class Options:
     compares_written_folders: bool = False
     #: As in `Request`.
     only_keys: frozenset[str] | None = None
-    #: A table of topics or filters with this many rows is checked by class, in slices; see `momlint.lint.classes`.
+    #: A table of topics or filters with this many rows is checked by class, in slices; see `large_tables`.
     rows_for_classes: int | None = LARGE_ROWS
     units_per_slice: int = 2_000
 

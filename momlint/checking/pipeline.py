@@ -1,19 +1,35 @@
-"""Runs `momlint.checking.pipeline` for each unit of a run, with stored results, progress and error handling.
+"""Runs the stages of a check for each *unit*: a topology file or a deployment. Start with `lint_units`.
 
-The stages of one check, in order.
+In this ``topology.yaml``, the link does not forward a required topic:
 
-1. Read: `open_input` parses the files, and keeps the location of each value.
-2. Validate: it then calls pydantic's models, and resolves the names to a topology.
-3. Analyse: `analyse_input` calls the analysers, which use the graph search, the Jinja2 templates and z3.
-4. Adjust: `_adjust` accounts for incomplete input, and moves findings to the lines that need the edit.
-5. Decide: `merge` applies suppressions and the baseline, and decides one verdict for all units.
-6. Word: the caller passes the report to `momlint.report`.
+    routing: {protocol: relay, syntax: mqtt}
+    brokers: [plant, cloud]
+    links: [{from: plant, to: cloud, topics: ["alarms/#"]}]
+    topics:
+      "alarms/#": {publishers: [plant], subscribers: [cloud]}
+      "orders/#": {publishers: [plant], subscribers: [cloud]}
 
-A file with a large table of topics passes them in slices (`momlint.lint.classes`).
+Read and validate: `open_input` parses the files, and resolves their names to a topology (see `reading`).
 
-Error handling and the cache (`momlint.checking.pipeline`) and the workers (`momlint.run.workers`) wrap these stages.
+>>> options = Options()
+>>> opened = open_input("topology.yaml", options, ALONE)
 
-Loads the passes that search for causes, only for the inputs that need them.
+Analyse: the analysers search the topology, and let z3 confirm their results (see `analysing`). Adjust: some passes
+account for incomplete input, and move the findings to the lines that need the edit (see `adjusting` and `advice`).
+
+>>> result = analyse_and_adjust(opened, options)
+>>> [finding.code for finding in result.findings]
+['MOM803']
+
+Decide: `merge` applies the suppressions and the baseline, and decides one verdict for all units (see `verdict`). The
+caller then passes the report to `momlint.report`, which prints it.
+
+>>> merge([result], options).verdict.status.name
+'FAILED'
+
+`lint_units` adds stored results, progress and error handling, and `momlint.run.workers` runs the same stages in
+parallel. A file with a large table of topics passes them in slices (see `large_tables`). The searches for causes are
+slow to import, so a unit loads them only if it needs them.
 """
 
 from __future__ import annotations
@@ -52,8 +68,8 @@ from momlint.checking.results import (
 from momlint.findings import Report, Severity
 from momlint.model.opened import Opened
 from momlint.model.units import Unit, file_count, first_file
-from momlint.prove.interface import FleetServices
 from momlint.rules.analysers import complete
+from momlint.rules.interface import FleetServices
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
@@ -64,16 +80,6 @@ Finish: TypeAlias = Callable[[Iterable[FileResult], Options], Report]
 
 #: The services of a check that runs without workers.
 ALONE: Final = FleetServices()
-
-
-class StoredResults(Protocol):
-    """The results of earlier runs."""
-
-    def get(self, unit: Unit) -> FileResult | None:
-        """Return the result of a unit, if it still holds."""
-
-    def put(self, unit: Unit, result: FileResult, queries: Collection[Query]) -> None:
-        """Store a result with the queries behind it."""
 
 
 def lint_units(
@@ -111,6 +117,96 @@ def lint_units(
     return finish(filter(None, results), options)
 
 
+def lint_unit(unit: Unit, options: Options, services: FleetServices = ALONE) -> FileResult:
+    """Check a topology file or a deployment. A failure becomes part of the result."""
+    return guarded(partial(run_pipeline, unit, options, services), first_file(unit), options)
+
+
+def run_pipeline(unit: Unit, options: Options, services: FleetServices = ALONE) -> FileResult:
+    """Read, validate, analyse and adjust one unit. A written folder may also need a check of its design alone."""
+    if isinstance(unit, str) or unit.written_folder is None:
+        return _run_stages(unit, options, services)
+    from momlint.checking.written_folders import check_written
+
+    return check_written(unit, options, partial(_run_stages, services=services))
+
+
+def _run_stages(unit: Unit, options: Options, services: FleetServices) -> FileResult:
+    try:
+        with stopping_at(options.rows_for_classes if isinstance(unit, str) else None):
+            opened = open_input(unit, options, services)
+    except LargeTables:
+        opened = None  # Leave the handler, whose traceback keeps the table in memory.
+    if opened is None:
+        assert isinstance(unit, str)
+        result = _lint_by_topic_class(unit, options, services)
+    else:
+        result = analyse_and_adjust(opened, options, services)
+    return as_undeployed(result) if is_undeployed(unit, options.workspace()) else result
+
+
+def open_input(unit: Unit, options: Options, services: FleetServices) -> Opened:
+    """Open a topology file or a deployment. Raise `UnreadableInput` or `ReadTimeout` if that fails."""
+    from momlint.checking.reading import open_unit  # The hook loads no parser if no changed file matters.
+
+    try:
+        if not isinstance(unit, str):
+            workspace = options.workspace()
+            return workspace.in_time(partial(open_unit, unit, workspace), file_count(unit))
+        data = options.access(unit).read(unit)
+    except OSError as error:
+        raise UnreadableInput(phrase("input-failed", file=first_file(unit), why=reason(error))) from error
+    return open_content(data, unit, options, services)
+
+
+def open_content(data: bytes, file: str, options: Options, services: FleetServices) -> Opened:
+    """Open the content of a file with its includes and recovery tables. Raise `ReadTimeout` if that takes too long."""
+    from momlint.checking.reading import open_bytes
+
+    workspace = options.workspace()
+    read_tables = partial(_read_tables, options=options, services=services)
+    read = partial(open_bytes, data, file, options.access(file), read_tables, settings=workspace)
+    # A manifest lists at most one broker's file on each line.
+    return workspace.in_time(read, data.count(b"\n"))
+
+
+def _read_tables(loaded: LoadedTopology, options: Options, services: FleetServices) -> str | None:
+    # Recovery tables are read in linear time and can be very large, so only an explicit limit applies to them.
+    read = partial(complete, loaded, services)
+    return read() if options.timeout else with_timer_paused(read)
+
+
+def analyse_and_adjust(opened: Opened, options: Options, services: FleetServices = ALONE) -> FileResult:
+    """Analyse and adjust a validated unit. The result's `wanted` lists recovery tables to fetch first."""
+    return _adjust(analyse_input(opened, options, services), opened, options, services)
+
+
+def _adjust(result: FileResult, opened: Opened, options: Options, services: FleetServices) -> FileResult:
+    result = locate_findings(result, opened, options, services)
+    deployment = deployment_passes(opened)
+    # The search for corrections skips the findings that have a cause. An unfinished merge outranks every other cause.
+    passes = find_root_causes, deployment.find_causes, lead_to_corrections, lead_to_conflict_markers
+    result = apply((*passes, offer_allowing_duplicates), result, opened, options, services)
+    # A finding is new only if no final location has it.
+    check = partial(analyse_and_adjust, options=options, services=services)
+    return with_understanding(deployment.add_concealed_findings(result, opened, check), opened)
+
+
+def report_on(opened: Opened, options: Options) -> Report:
+    """Analyse and adjust a validated unit, and decide the verdict for it alone."""
+    return merge([analyse_and_adjust(opened, options)], options)
+
+
+class StoredResults(Protocol):
+    """The results of earlier runs."""
+
+    def get(self, unit: Unit) -> FileResult | None:
+        """Return the result of a unit, if it still holds."""
+
+    def put(self, unit: Unit, result: FileResult, queries: Collection[Query]) -> None:
+        """Store a result with the queries behind it."""
+
+
 def _progress_text(unit: Unit, position: str) -> str:
     if isinstance(unit, str):
         return f"file {position}: {first_file(unit)}"
@@ -138,11 +234,6 @@ def _out_of_memory(file: str, options: Options) -> FileResult:
     return undecided_file(file, phrase("out-of-memory"), "use a machine with more memory", options)
 
 
-def lint_unit(unit: Unit, options: Options, services: FleetServices = ALONE) -> FileResult:
-    """Check a topology file or a deployment. A failure becomes part of the result."""
-    return guarded(partial(run_pipeline, unit, options, services), first_file(unit), options)
-
-
 def lint_stdin(read_stdin: Callable[[], bytes] | None, options: Options, services: FleetServices = ALONE) -> FileResult:
     """Check the content that `read_stdin` returns."""
     return lint_bytes(read_stdin() if read_stdin is not None else b"", options.stdin_name, options, services)
@@ -153,29 +244,6 @@ def lint_bytes(data: bytes, file: str, options: Options, services: FleetServices
     return guarded(
         lambda: analyse_and_adjust(open_content(data, file, options, services), options, services), file, options
     )
-
-
-def run_pipeline(unit: Unit, options: Options, services: FleetServices = ALONE) -> FileResult:
-    """Read, validate, analyse and adjust one unit. A written folder may also need a check of its design alone."""
-    if isinstance(unit, str) or unit.written_folder is None:
-        return _run_stages(unit, options, services)
-    from momlint.checking.written_folders import check_written
-
-    return check_written(unit, options, partial(_run_stages, services=services))
-
-
-def _run_stages(unit: Unit, options: Options, services: FleetServices) -> FileResult:
-    try:
-        with stopping_at(options.rows_for_classes if isinstance(unit, str) else None):
-            opened = open_input(unit, options, services)
-    except LargeTables:
-        opened = None  # Leave the handler, whose traceback keeps the table in memory.
-    if opened is None:
-        assert isinstance(unit, str)
-        result = _lint_by_topic_class(unit, options, services)
-    else:
-        result = analyse_and_adjust(opened, options, services)
-    return as_undeployed(result) if is_undeployed(unit, options.workspace()) else result
 
 
 def _lint_by_topic_class(file: str, options: Options, services: FleetServices) -> FileResult:
@@ -189,27 +257,6 @@ def _lint_by_topic_class(file: str, options: Options, services: FleetServices) -
         reason = str(error)
     result = analyse_and_adjust(open_input(file, options, services), options, services)
     return with_reason(result, reason, is_on_spark=services.catalogue is not None)
-
-
-def analyse_and_adjust(opened: Opened, options: Options, services: FleetServices = ALONE) -> FileResult:
-    """Analyse and adjust a validated unit. The result's `wanted` lists recovery tables to fetch first."""
-    return _adjust(analyse_input(opened, options, services), opened, options, services)
-
-
-def _adjust(result: FileResult, opened: Opened, options: Options, services: FleetServices) -> FileResult:
-    result = locate_findings(result, opened, options, services)
-    deployment = deployment_passes(opened)
-    # The search for corrections skips the findings that have a cause. An unfinished merge outranks every other cause.
-    passes = find_root_causes, deployment.find_causes, lead_to_corrections, lead_to_conflict_markers
-    result = apply((*passes, offer_allowing_duplicates), result, opened, options, services)
-    # A finding is new only if no final location has it.
-    check = partial(analyse_and_adjust, options=options, services=services)
-    return with_understanding(deployment.add_concealed_findings(result, opened, check), opened)
-
-
-def report_on(opened: Opened, options: Options) -> Report:
-    """Analyse and adjust a validated unit, and decide the verdict for it alone."""
-    return merge([analyse_and_adjust(opened, options)], options)
 
 
 def has_root_causes(opened: Opened) -> bool:
@@ -267,34 +314,3 @@ def lead_to_conflict_markers(
     from momlint.checking.advice import merge_conflicts
 
     return merge_conflicts.lead_to_conflict_markers(result, opened, options, services)
-
-
-def open_input(unit: Unit, options: Options, services: FleetServices) -> Opened:
-    """Open a topology file or a deployment. Raise `UnreadableInput` or `ReadTimeout` if that fails."""
-    from momlint.checking.reading import open_unit  # The hook loads no parser if no changed file matters.
-
-    try:
-        if not isinstance(unit, str):
-            workspace = options.workspace()
-            return workspace.in_time(partial(open_unit, unit, workspace), file_count(unit))
-        data = options.access(unit).read(unit)
-    except OSError as error:
-        raise UnreadableInput(phrase("input-failed", file=first_file(unit), why=reason(error))) from error
-    return open_content(data, unit, options, services)
-
-
-def open_content(data: bytes, file: str, options: Options, services: FleetServices) -> Opened:
-    """Open the content of a file with its includes and recovery tables. Raise `ReadTimeout` if that takes too long."""
-    from momlint.checking.reading import open_bytes
-
-    workspace = options.workspace()
-    read_tables = partial(_read_tables, options=options, services=services)
-    read = partial(open_bytes, data, file, options.access(file), read_tables, settings=workspace)
-    # A manifest lists at most one broker's file on each line.
-    return workspace.in_time(read, data.count(b"\n"))
-
-
-def _read_tables(loaded: LoadedTopology, options: Options, services: FleetServices) -> str | None:
-    # Recovery tables are read in linear time and can be very large, so only an explicit limit applies to them.
-    read = partial(complete, loaded, services)
-    return read() if options.timeout else with_timer_paused(read)

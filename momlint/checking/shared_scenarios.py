@@ -1,3 +1,10 @@
+"""Combines the failure scenarios of a network that has several unconnected parts.
+
+The analysers check each part on its own. Suppose that ``east`` and ``west`` share no link, and that the scenario
+``east-down`` stops only brokers of ``east``. It then tests nothing in ``west``, but the report must not call it empty.
+A scenario that concerns both parts counts once, and gets one finding.
+"""
+
 from __future__ import annotations
 
 from collections import Counter
@@ -27,7 +34,7 @@ def repeated_scenarios(parts: Sequence[LoadedTopology]) -> int:
     failing = [topology for topology in topologies if topology.colours_declared or topology.tolerate is not None]
     if len(failing) < 2:
         return 0
-    from momlint.model.bridged.form import net_of
+    from momlint.model.bridged.network import net_of
     from momlint.model.bridged.scenarios import colours_of, is_tolerated, tolerance_of
 
     nets = [*map(net_of, failing)]

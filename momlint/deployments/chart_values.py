@@ -17,8 +17,8 @@ from momlint.findings.meaning import FindingRole
 if TYPE_CHECKING:
     from momlint.checking.options import Options
     from momlint.checking.results import FileResult
-    from momlint.prove.interface import FleetServices
     from momlint.readers.inputs.opened import OpenedDeployment
+    from momlint.rules.interface import FleetServices
     from momlint.source.origin import EmbeddedPiece
 
 

@@ -15,8 +15,8 @@ from momlint.deployments.claims import add_claims
 from momlint.deployments.finishing import finish_deployment
 from momlint.findings import Severity
 from momlint.model.opened import Opened
-from momlint.prove.interface import FleetServices
 from momlint.readers.inputs.opened import OpenedDeployment
+from momlint.rules.interface import FleetServices
 
 _DUPLICATES: Final = "MOM804"
 _COMPETING_SHOVELS: Final = "MOM818"

@@ -15,7 +15,7 @@ from momlint.base.loading import load
 from momlint.base.phrasing import phrase
 from momlint.checking.results import FileResult, TopologyFindings, add_problem
 from momlint.findings import Affected, Problem
-from momlint.model.bridged.form import net_of
+from momlint.model.bridged.network import net_of
 from momlint.model.network.protocols import translated
 from momlint.plan.design import OPERATOR
 from momlint.prove.bridged.stores.routes import RouteFinder

@@ -11,9 +11,9 @@ from momlint.findings.verdict import EngineUse, Property, add_engine_use
 from momlint.model.network.broker import Broker
 from momlint.model.opened import Opened, real_location
 from momlint.model.topology.load import section_place
-from momlint.prove.interface import FleetServices
 from momlint.readers.inputs.opened import OpenedDeployment
 from momlint.readers.products.registry import PRODUCTS
+from momlint.rules.interface import FleetServices
 from momlint.source.gaps import Effect, gap
 
 

@@ -24,7 +24,7 @@ from momlint.checking.options import Options
 from momlint.checking.results import FileResult, refutes
 from momlint.findings.baseline import NEVER
 from momlint.findings.verdict import Property
-from momlint.prove.interface import FleetServices
+from momlint.rules.interface import FleetServices
 from momlint.source.gaps import Effect, has_effect
 
 if TYPE_CHECKING:

@@ -29,8 +29,8 @@ from momlint.readers.formats.terraform import MODULE_SUFFIXES, VARIABLE_SUFFIXES
 
 if TYPE_CHECKING:
     from momlint.checking.options import Options
-    from momlint.prove.interface import FleetServices
     from momlint.readers.inputs.opened import OpenedDeployment
+    from momlint.rules.interface import FleetServices
 
 _TERRAFORM = (*MODULE_SUFFIXES, *VARIABLE_SUFFIXES, ".tf.json", ".tofu.json", ".tftpl", ".tpl", ".hcl")
 

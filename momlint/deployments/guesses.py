@@ -16,9 +16,9 @@ from momlint.findings import Finding, Severity
 from momlint.findings.baseline import NEVER
 from momlint.model.opened import real_location
 from momlint.model.units import Deployment
-from momlint.prove.interface import FleetServices
 from momlint.readers.checks.certainty import unless
 from momlint.readers.formats.guesses import Guess, GuessKind
+from momlint.rules.interface import FleetServices
 from momlint.source.gaps import gap
 from momlint.source.workspace import ReadTimeout
 

@@ -27,7 +27,7 @@ from momlint.findings.catalogue import selector_of
 from momlint.findings.meaning import Hypothesis, LinkEffect, Meaning
 from momlint.findings.verdict import EngineUse, Property, add_engine_use
 from momlint.model.opened import located_gaps, raw_gaps, real_location
-from momlint.prove.interface import FleetServices
+from momlint.rules.interface import FleetServices
 from momlint.source.gaps import Aspect, Effect, has_aspect, has_effect, is_bounded, may_hide_route
 
 if TYPE_CHECKING:

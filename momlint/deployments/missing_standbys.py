@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from momlint.model.network.network import Link, Network
     from momlint.model.opened import Opened
     from momlint.model.topology.resolved import Topology
-    from momlint.prove.interface import FleetServices
+    from momlint.rules.interface import FleetServices
 
 
 def lead_to_missing_standbys(

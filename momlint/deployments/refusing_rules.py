@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from momlint.findings import Finding
     from momlint.model.network.rights import RefusingRule
     from momlint.model.opened import Opened
-    from momlint.prove.interface import FleetServices
+    from momlint.rules.interface import FleetServices
 
 
 def lead_to_refusing_rules(result: FileResult, opened: Opened, options: Options, services: FleetServices) -> FileResult:

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from momlint.model.facts.stores import Location
     from momlint.model.network.network import Network
     from momlint.model.opened import Opened
-    from momlint.prove.interface import FleetServices
+    from momlint.rules.interface import FleetServices
 
 _OF_CONNECTIONS: Final = (Condition.CONNECT, Condition.LOGIN)
 

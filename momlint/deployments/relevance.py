@@ -29,8 +29,8 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 
 from momlint.findings import OWN_FAULT, Finding, Problem, Span
 from momlint.findings.meaning import FindingRole, Hypothesis
-from momlint.model.bridged.form import net_of
-from momlint.model.bridged.picks import PossiblePaths
+from momlint.model.bridged.address_choices import PossiblePaths
+from momlint.model.bridged.network import net_of
 from momlint.model.opened import raw_gaps
 from momlint.source.gaps import Effect, Gap, has_effect, is_bounded
 

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from momlint.checking.options import Options
     from momlint.checking.results import FileResult
     from momlint.model.opened import Opened
-    from momlint.prove.interface import FleetServices
+    from momlint.rules.interface import FleetServices
     from momlint.source.origin import EmbeddedPiece, Sourced
 
 _DIFFERS_FROM_DESIGN: Final = "MOM855"

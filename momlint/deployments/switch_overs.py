@@ -17,8 +17,8 @@ from momlint.deployments.finishing import finish_deployment
 from momlint.deployments.incomplete import account_for_gaps
 from momlint.findings import Finding, Problem, Severity
 from momlint.model.units import Deployment
-from momlint.prove.interface import FleetServices
 from momlint.readers.interface import open_deployment
+from momlint.rules.interface import FleetServices
 from momlint.source.gaps import gap
 
 if TYPE_CHECKING:

@@ -24,8 +24,8 @@ from momlint.findings.meaning import FindingRole
 from momlint.findings.verdict import Property
 from momlint.model.network.linking import AssumedPeers
 from momlint.model.opened import located_gaps
-from momlint.prove.interface import FleetServices
 from momlint.readers.checks.address_problems import external_entry, hosts_advice
+from momlint.rules.interface import FleetServices
 from momlint.source.gaps import Effect, gap
 
 if TYPE_CHECKING:

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from momlint.base.loading import load
-from momlint.prove.interface import Analyser, Analysis, FleetServices, Request
+from momlint.rules.interface import Analyser, Analysis, FleetServices, Request
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology

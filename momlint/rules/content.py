@@ -34,7 +34,7 @@ from momlint.prove.content import (
     forbidden_route,
     required_route,
 )
-from momlint.prove.interface import Outcome, Request, verdicts
+from momlint.rules.interface import Outcome, Request, verdicts
 
 _SECONDS = 60.0
 _REQUIRED = ProvedStatement("required route can deliver a message", "required routes can deliver a message")
@@ -54,7 +54,7 @@ _MAX_RIVALS = 5
 
 
 class ContentAnalysis:
-    """Implements `momlint.prove.interface.Analysis`."""
+    """Implements `momlint.rules.interface.Analysis`."""
 
     def __init__(self, loaded: LoadedTopology, request: Request) -> None:
         network = loaded.content

@@ -37,7 +37,7 @@ from momlint.rules.wording import covered_losses
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.resolved import Tolerate, Topic, Topology
-    from momlint.prove.interface import Outcome
+    from momlint.rules.interface import Outcome
 
 Number = TypeVar("Number", int, float)
 

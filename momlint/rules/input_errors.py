@@ -8,8 +8,8 @@ from momlint.base.errors import InternalError, ReplayError
 from momlint.findings import Draft, Proof, Summary
 from momlint.model.topology.load import LoadedTopology
 from momlint.prove.conclusions import Ledger
-from momlint.prove.interface import Analysis, Outcome, Request
 from momlint.prove.options import is_long_search
+from momlint.rules.interface import Analysis, Outcome, Request
 
 
 def stopped_analysis(

@@ -9,7 +9,7 @@ reported_by:
   - model/topology/short_forms/list_selectors.py
   - model/topology/short_forms/members.py
   - model/topology/short_forms/shapes.py
-  - prove/interface.py
+  - rules/interface.py
   - source/yaml_parser.py
 traits:
   invalidates_correction: true

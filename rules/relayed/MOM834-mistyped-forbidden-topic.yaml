@@ -4,7 +4,7 @@ title: A `never` requirement holds only because its key is misspelt
 severity: warning
 since: "0.3.0"
 reported_by:
-  - rules/bridged/deliveries/keys.py
+  - rules/bridged/deliveries/doubtful_requirements.py
 verdict:
   fault: possibly mistyped topic
   doubts: [forbidden-delivery]

@@ -4,7 +4,7 @@ title: The files suggest that no message takes a required route
 severity: warning
 since: "0.3.0"
 reported_by:
-  - rules/bridged/deliveries/keys.py
+  - rules/bridged/deliveries/doubtful_requirements.py
 verdict:
   fault: doubtful requirement
   doubts: [delivery, forbidden-delivery]

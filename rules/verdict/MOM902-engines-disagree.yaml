@@ -5,8 +5,8 @@ severity: error
 since: "0.1.0"
 reported_by:
   - checking/results.py
-  - prove/interface.py
   - rules/bridged/proof.py
+  - rules/interface.py
   - rules/routed/stages.py
 traits:
   invalidates_correction: true

@@ -6,10 +6,10 @@ from itertools import product
 
 from momlint.base.access import Access
 from momlint.checking.reading import open_bytes
-from momlint.model.bridged.form import net_of
+from momlint.model.bridged.network import net_of
 from momlint.prove.bridged.choices.certainty import uncertain_spots
-from momlint.prove.bridged.graph.classes import Classes
 from momlint.prove.bridged.graph.copies import compute_outcome
+from momlint.prove.bridged.graph.topic_classes import Classes
 from tests.brokers.nats import nats_version, on_loopback
 from tests.brokers.nats_accounts import deliveries
 from tests.prove.bridged.engines import holds

@@ -9,11 +9,11 @@ from pathlib import Path
 from momlint.base.access import Access
 from momlint.checking.reading import open_bytes
 from momlint.model.bridged.filters import Tokens
-from momlint.model.bridged.form import net_of
+from momlint.model.bridged.network import net_of
 from momlint.model.bridged.topic_class import TopicClass
 from momlint.model.opened import Opened
-from momlint.prove.bridged.graph.classes import Classes
 from momlint.prove.bridged.graph.copies import compute_outcome
+from momlint.prove.bridged.graph.topic_classes import Classes
 from tests.readers.products.loading import load_files
 from tests.tools.flow.traced import traced
 

@@ -19,7 +19,7 @@ import pytest
 
 from momlint.base.access import Access
 from momlint.checking.reading import open_bytes
-from momlint.model.bridged.form import BridgedNetwork, net_of
+from momlint.model.bridged.network import BridgedNetwork, net_of
 from tests.brokers import activemq
 from tests.brokers.processes import program, running
 from tests.brokers.rabbitmq import Rabbit

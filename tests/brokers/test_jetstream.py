@@ -20,7 +20,7 @@ import pytest
 from momlint.base.access import Access
 from momlint.base.versions import parse_version
 from momlint.checking.reading import open_file
-from momlint.model.bridged.form import net_of
+from momlint.model.bridged.network import net_of
 from tests.brokers.processes import program, running
 from tests.readers.products.nats.jetstream import FORMS, deployment, server, source, stream
 from tests.readers.products.nats.jetstream_sources import (

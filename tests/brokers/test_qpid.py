@@ -17,7 +17,7 @@ from typing import Any
 import pytest
 
 from momlint.cli.topologies import open_all
-from momlint.model.bridged.form import net_of
+from momlint.model.bridged.network import net_of
 from momlint.run.options import ReadingOptions
 from momlint.tools.flow.topology import topologies_of
 from tests.brokers.processes import running

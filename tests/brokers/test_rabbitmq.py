@@ -18,7 +18,7 @@ import pytest
 
 from momlint.base.access import Access
 from momlint.checking.reading import open_bytes
-from momlint.model.bridged.form import net_of
+from momlint.model.bridged.network import net_of
 from tests.brokers.mosquitto import on_loopback
 from tests.brokers.processes import program, running
 from tests.brokers.rabbitmq import Rabbit

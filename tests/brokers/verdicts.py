@@ -7,7 +7,7 @@ from pathlib import Path
 import momlint
 from momlint.base.access import Access
 from momlint.checking.reading import open_bytes
-from momlint.model.bridged.form import net_of
+from momlint.model.bridged.network import net_of
 from momlint.model.bridged.scenarios import scenario_in
 from tests.tools.flow.traced import traced
 

@@ -8,8 +8,8 @@ from typing import NamedTuple
 import pytest
 
 from momlint.base.errors import InternalError
-from momlint.model.bridged.form import net_of
 from momlint.model.bridged.leaves import Leaves, TwinEdges, arc_traits, filter_traits, need_traits
+from momlint.model.bridged.network import net_of
 from momlint.model.bridged.requirements import requirements_of
 from momlint.model.bridged.scenarios import scenario_of
 from momlint.model.bridged.traits import all_fields_except

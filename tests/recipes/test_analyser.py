@@ -11,8 +11,8 @@ from momlint.base.errors import ReplayError
 from momlint.checking import Options, lint_bytes, merge
 from momlint.findings import Draft, Proof, Report, Summary
 from momlint.model.topology import LoadedTopology
-from momlint.prove.interface import Analyser, Analysis, FleetServices, Outcome, Request
 from momlint.rules import analysers
+from momlint.rules.interface import Analyser, Analysis, FleetServices, Outcome, Request
 from tests.recipes.catalogue import with_rule
 
 ROUTED = analysers.analysers()[-1]

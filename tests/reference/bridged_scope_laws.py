@@ -4,7 +4,7 @@ import copy
 import random
 
 from momlint.cli.checking.check import exit_code
-from momlint.model.bridged.form import net_of
+from momlint.model.bridged.network import net_of
 from momlint.model.topology.load import load_source
 from momlint.prove.bridged.requirements.listing import list_requirements
 from momlint.source import read_source

@@ -9,7 +9,7 @@ import random
 import sys
 from collections import Counter
 
-from momlint.model.bridged.form import net_of
+from momlint.model.bridged.network import net_of
 from momlint.model.formulas.systems import SpecUndecided
 from momlint.prove.bridged.confirm import CrossCheck, Engines, Queries
 from momlint.prove.bridged.specifications.checking import SpecViolation, decide

@@ -18,8 +18,8 @@ from momlint.base import errors
 from momlint.base.access import Access
 from momlint.checking.reading import open_bytes
 from momlint.model.bridged.families import broker_channels, cyclic_channels, families_of, topic_channels
-from momlint.model.bridged.form import net_of
 from momlint.model.bridged.leaves import Leaves, may_pass_on
+from momlint.model.bridged.network import net_of
 from momlint.model.bridged.scenarios import Scenario, elements
 from momlint.prove.bridged.confirm import CrossCheck, Engines, Queries
 from momlint.prove.bridged.reductions.regions import Pruner, Reduction, without_dead_ends

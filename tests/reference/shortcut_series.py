@@ -12,7 +12,7 @@ from contextlib import suppress
 from itertools import islice, pairwise
 
 from momlint.model.bridged.scenarios import Scenario, elements
-from momlint.prove.bridged.deliveries.judge import check_requirements
+from momlint.prove.bridged.deliveries.requirements import check_requirements
 from momlint.prove.bridged.failures.single_failures import NormalDeliveries, Shortcuts, loss_of
 from momlint.prove.bridged.failures.survival import ViolationSearch
 from momlint.prove.bridged.loops.search import Outcomes

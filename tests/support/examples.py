@@ -13,7 +13,7 @@ import yaml
 
 import momlint
 from momlint.model.topology.load import LoadedTopology
-from momlint.prove.interface import Request
+from momlint.rules.interface import Request
 
 
 def topology_in(module: ModuleType) -> dict[str, Any]:

@@ -20,7 +20,7 @@ from momlint.findings.change_records import ClientChange, TopicDescription
 from momlint.findings.verdict import Standing
 from momlint.model.bridged.clients import ClientNames
 from momlint.model.bridged.filters import Language, exactly
-from momlint.model.bridged.form import BridgedNetwork
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.topic_sets import Constrained, TopicSets, whole
 from momlint.model.facts.clients import ClientCondition, ClientHop, Filters
 from momlint.model.facts.grants import first_broken, only_queues

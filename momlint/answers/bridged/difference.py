@@ -56,9 +56,9 @@ from momlint.base.errors import TooLarge
 from momlint.findings.change_records import FailureScenario, FlowChange, FlowKind, TopicDescription
 from momlint.model.bridged import link_filters
 from momlint.model.bridged.filters import Pattern, Tokens, exactly
-from momlint.model.bridged.form import BridgedNetwork
 from momlint.model.bridged.leaves import need_traits
 from momlint.model.bridged.link_filters import ArcFilter, overlap, prefix_of
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.scenarios import (
     MAX_FAILURES,
     Scenario,
@@ -77,8 +77,8 @@ from momlint.model.topology import Topology
 from momlint.model.topology.resolved import Topic
 from momlint.prove.bridged.failures.exemptions import ScenarioExemptions
 from momlint.prove.bridged.graph.arrivals import bit_set
-from momlint.prove.bridged.graph.classes import Classes
-from momlint.prove.bridged.graph.subscribers import counted_together, deciding_filters
+from momlint.prove.bridged.graph.duplicates import counted_together, deciding_filters
+from momlint.prove.bridged.graph.topic_classes import Classes
 
 #: The steps of a prefix search, per filter and broker, before it stops distinguishing topics.
 _STEPS = 10

@@ -36,17 +36,17 @@ from momlint.answers.records import (
 from momlint.base.phrasing import arrow
 from momlint.base.search import reachable, shortest_paths
 from momlint.findings import Place
-from momlint.model.bridged.form import Arc, BridgedNetwork, has_times
+from momlint.model.bridged.network import Arc, BridgedNetwork, has_times
 from momlint.model.bridged.subscriptions import Need
 from momlint.model.bridged.topic_class import BrokerTopic, Rewritten, Step
 from momlint.model.topology.takeover import ROLES
 from momlint.prove.bridged.choices.addresses import TrafficEnds, Ways
 from momlint.prove.bridged.choices.certainty import Diversion, Guarantees, may_divert, uncertain_spots
-from momlint.prove.bridged.deliveries.judge import Arrival, arriving_scenario
+from momlint.prove.bridged.deliveries.obstacles import DeliveryChange, repairs
+from momlint.prove.bridged.deliveries.requirements import Arrival, arriving_scenario
 from momlint.prove.bridged.graph.arrivals import Arrivals, Followed
-from momlint.prove.bridged.graph.classes import Classes
 from momlint.prove.bridged.graph.copies import Copy, Guards, compute_outcome, sends
-from momlint.rules.bridged.deliveries.obstacles import DeliveryChange, repairs
+from momlint.prove.bridged.graph.topic_classes import Classes
 
 if TYPE_CHECKING:
     from momlint.model.bridged.scenarios import Scenario

@@ -21,7 +21,7 @@ from momlint.model.bridged.filters import Tokens
 from momlint.model.bridged.link_filters import PrefixIndex, prefix_of
 from momlint.model.bridged.topic_sets import Constrained, Constraint, whole
 from momlint.model.failures import Scenario
-from momlint.prove.bridged.deliveries.judge import check_requirements
+from momlint.prove.bridged.deliveries.requirements import check_requirements
 from momlint.prove.bridged.failures.single_failures import NormalDeliveries, interrupted_deliveries
 from momlint.prove.bridged.graph.arrivals import bit_set, members_of
 from momlint.prove.bridged.loops.search import REDUCE_FROM, Outcomes

@@ -47,8 +47,8 @@ from momlint.findings.change_records import Overrun
 from momlint.findings.verdict import Condition, Standing
 from momlint.model.bridged.clients import ClientLinks, TopicRights, permitted_sets
 from momlint.model.bridged.filters import Tokens, unshared
-from momlint.model.bridged.form import BridgedNetwork, net_of
 from momlint.model.bridged.link_filters import PrefixIndex
+from momlint.model.bridged.network import BridgedNetwork, net_of
 from momlint.model.bridged.requirements import Requirement, requirements_of
 from momlint.model.bridged.scenarios import Scenario
 from momlint.model.bridged.topic_class import Rewritten

@@ -15,7 +15,7 @@ from operator import or_
 from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias, TypeVar
 
 from momlint.base.errors import TooLarge
-from momlint.model.bridged.form import net_of
+from momlint.model.bridged.network import net_of
 from momlint.model.bridged.requirements import Requirement, Subscriber
 from momlint.model.bridged.scenarios import Moves, Scenario, is_tolerated, split_nodes
 from momlint.model.bridged.stores import ClusterStore, RequiredStores

@@ -22,7 +22,7 @@ from momlint.answers.bridged.results import Replay, RequiredAnswers, RouteStatus
 from momlint.answers.bridged.walks import RequirementWalks, longest_routes, published_name
 from momlint.answers.records import VIOLATIONS, Answers, Damage, Hop, Length, LostRoute, Route, RouteAnswer, Status
 from momlint.model.bridged import scenarios
-from momlint.model.bridged.form import BridgedNetwork, net_of
+from momlint.model.bridged.network import BridgedNetwork, net_of
 from momlint.model.bridged.requirements import Requirement, Subscriber
 from momlint.model.bridged.scenarios import FailureUnit, colours_of, elements, scenario_of
 from momlint.model.bridged.scenarios import Scenario as SearchedScenario

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from momlint.base.errors import TooLarge
 from momlint.findings import Place
-from momlint.model.bridged.form import BridgedNetwork, net_of
+from momlint.model.bridged.network import BridgedNetwork, net_of
 from momlint.model.bridged.requirements import Requirement, Subscriber, requirements_of
 from momlint.model.bridged.stores import ClusterStore, RequiredStores
 from momlint.model.facts.amounts import duration_text, rate_text

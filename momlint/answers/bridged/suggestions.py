@@ -30,8 +30,8 @@ from typing import NamedTuple
 from momlint.base.regex import expression_in
 from momlint.findings.verdict import Standing
 from momlint.model.bridged.filters import Tokens
-from momlint.model.bridged.form import BridgedNetwork, net_of
 from momlint.model.bridged.link_filters import PrefixIndex, prefix_of
+from momlint.model.bridged.network import BridgedNetwork, net_of
 from momlint.model.bridged.requirements import Requirement, Subscriber, requirements_of
 from momlint.model.bridged.scenarios import Scenario
 from momlint.model.bridged.topic_class import Rewritten
@@ -43,8 +43,8 @@ from momlint.model.facts.syntaxes import SYNTAXES, Syntax, has_wildcards, mispla
 from momlint.model.network.protocols import translated
 from momlint.model.topology.resolved import Topic, Topology
 from momlint.prove.bridged.choices.addresses import TrafficEnds, Ways
-from momlint.prove.bridged.deliveries.judge import DeliveryQuery, Judge, check_requirements
 from momlint.prove.bridged.deliveries.lone_subscribers import lone_verdicts
+from momlint.prove.bridged.deliveries.requirements import DeliveryQuery, Judge, check_requirements
 from momlint.prove.bridged.deliveries.violations import DeliveryVerdict
 from momlint.prove.bridged.graph.arrivals import Followed, Follower, bit_set, members_of
 

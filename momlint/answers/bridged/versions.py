@@ -16,9 +16,9 @@ from typing import NamedTuple, TypeAlias
 
 from momlint.findings.change_records import TopicDescription
 from momlint.model.bridged.filters import Language, Tokens
-from momlint.model.bridged.form import Arc, BridgedNetwork, net_of
 from momlint.model.bridged.leaves import filter_traits
 from momlint.model.bridged.link_filters import ArcFilter, PrefixIndex, overlap, prefix_after, prefix_of
+from momlint.model.bridged.network import Arc, BridgedNetwork, net_of
 from momlint.model.bridged.subscriptions import Need
 from momlint.model.bridged.topic_class import Rewritten
 from momlint.model.bridged.topic_sets import Constrained, Constraint, TopicSets, beginning, whole

@@ -38,7 +38,9 @@ from momlint.answers.records import Hop, Length, Stop, StopReason, Travelling, W
 from momlint.base.errors import TooLarge
 from momlint.model.bridged.clients import TopicRights
 from momlint.model.bridged.filters import Item, Pattern, Tokens
-from momlint.model.bridged.form import (
+from momlint.model.bridged.leaves import Leaves, Spoke
+from momlint.model.bridged.link_filters import ends_allow_list
+from momlint.model.bridged.network import (
     UNTRACKED_LINK,
     BridgedNetwork,
     lacks_latency,
@@ -46,8 +48,6 @@ from momlint.model.bridged.form import (
     states_latency,
     time_limit,
 )
-from momlint.model.bridged.leaves import Leaves, Spoke
-from momlint.model.bridged.link_filters import ends_allow_list
 from momlint.model.bridged.requirements import requirements_of
 from momlint.model.bridged.subscriptions import Need
 from momlint.model.bridged.topic_class import NarrowingSet, Rewritten, Step, TopicClass
@@ -55,8 +55,8 @@ from momlint.model.bridged.topic_sets import Constrained, Constraint, TopicSets,
 from momlint.model.facts import clients
 from momlint.prove.bridged.choices.certainty import Guarantees, RouteTimes, may_divert, uncertain_spots
 from momlint.prove.bridged.graph.arrivals import Followed, Follower, bit_set, members_of, with_demand
-from momlint.prove.bridged.graph.classes import Classes
 from momlint.prove.bridged.graph.copies import MAX_STATES, Copy, Guards, Refusal, compute_outcome, offered, sends
+from momlint.prove.bridged.graph.topic_classes import Classes
 from momlint.prove.bridged.loops.shards import AnalysedClass
 
 if TYPE_CHECKING:

@@ -1,12 +1,14 @@
-"""Finds the line to change for an undelivered message (MOM803).
+"""Finds the line to change for an undelivered message (MOM803), in a topology file or in the brokers' own files.
 
-The search makes each small edit in memory, reads the deployment again and checks it. The product's own reader therefore
-decides what an edit means, and an edit can also start a link that does not exist yet. The number of trials depends only
-on the size of the input, so the same input always gives the same answer.
+Suppose that ``sales/1`` must reach ``hub``, but the bridge has ``topic sale/# out``:
 
-Lists the small text edits that might deliver a message: a corrected word, or a reversed setting.
+1. `NearMisses` lists the small text edits that might deliver the message: a corrected word, or a reversed setting.
+2. `Corrector` makes each edit in memory, reads the input again and checks it. With ``sales/#``, the message arrives.
+3. `lead_to_corrections` moves the finding to that line, and advises the edit.
 
-The edits work on the user's files, so they apply to every packaging. `momlint.checking.advice.corrections` verifies them.
+The edits work on the user's text, so they apply to every packaging. The product's own reader decides what an edit
+means, and an edit can also start a link that does not exist yet. The number of trials depends only on the size of the
+input, so the same input always gives the same answer.
 """
 
 from __future__ import annotations
@@ -42,9 +44,9 @@ from momlint.findings.masking.lengths import shortened
 from momlint.model.opened import real_location
 from momlint.model.topology.load import section_place
 from momlint.model.topology.short_forms.broker_lists import KEY_OF_ROLE, broker_lists
-from momlint.prove.interface import FleetServices
 from momlint.prove.options import size_of
 from momlint.readers.interface import suggested_edits
+from momlint.rules.interface import FleetServices
 
 if TYPE_CHECKING:
     from momlint.checking.options import Options
@@ -102,6 +104,51 @@ _SECTIONS: Final = (
     "scenarios",
     "specs",
 )
+
+
+def lead_to_corrections(result: FileResult, opened: Opened, options: Options, services: FleetServices) -> FileResult:
+    """Move each MOM803 finding to the smallest edit that delivers its message. Its location becomes its anchor."""
+    corrector = Corrector(opened, options)
+    for index, finding in enumerate(result.findings):
+        if finding.code != UNDELIVERED or finding.is_hidden or finding.is_at_cause or finding.mistake:
+            continue
+        if corrections := corrector.of_finding(finding).corrections:
+            result.findings[index] = at_correction(finding, corrections, corrector.required)
+    return result
+
+
+def at_correction(finding: Finding, corrections: Sequence[Correction], required: set[Line]) -> Finding:
+    """Return `finding` at the line of the first correction, with the other corrections as alternatives."""
+    first, *others = corrections
+    edit = first.edit
+    span, old, new = edit.replacements[0]
+    clients = fields_of(finding.phrase) if finding.reason == "affects-clients" else {}
+    message = clients.get("message", finding.phrase)
+    fields = fields_of(message)
+    is_explained = edit.line == (finding.file, finding.span.start.line)
+    if reason_of(message) == "undelivered" and not is_explained and reason_of(fields["why"]) != "no-filter-matches":
+        why = {
+            "spelling": phrase("misspelt-word", written=old, meant=new),
+            "direction": phrase("wrong-direction"),
+            "setting": phrase("blocking-setting", written=old),
+        }
+        message = phrase("undelivered", **{**fields, "why": why[edit.kind]})
+    if clients:
+        message = phrase("affects-clients", **{**clients, "message": message})
+    at_edit = moved(finding, (edit.file, span))
+    related = [
+        *(Related(edit.file, at, f"and `{was}` to `{now}`") for at, was, now in edit.replacements[1:]),
+        *(Related(other.edit.file, other.edit.replacements[0].span, f"or {other.edit.text}") for other in others),
+        *(at for at in at_edit.related if (at.file, at.span.start.line) in required - {edit.line}),
+    ]
+    alternatives = "".join(f"; or {other.edit.text} at {other.edit.file}:{other.edit.line[1]}" for other in others)
+    return replace(
+        at_edit,
+        message=message,
+        label={"spelling": f"did you mean `{new}`?", "direction": "wrong direction"}.get(edit.kind, "blocks the topic"),
+        help=first.advice + alternatives,
+        related=tuple(related),
+    )
 
 
 class EditedInput:
@@ -403,51 +450,6 @@ def _blames_a_setting(finding: Finding) -> bool:
 
 def _cost(correction: Correction) -> tuple[bool, bool, int]:
     return bool(correction.causes), correction.changes_requirement, correction.remaining
-
-
-def lead_to_corrections(result: FileResult, opened: Opened, options: Options, services: FleetServices) -> FileResult:
-    """Move each MOM803 finding to the smallest edit that delivers its message. Its location becomes its anchor."""
-    corrector = Corrector(opened, options)
-    for index, finding in enumerate(result.findings):
-        if finding.code != UNDELIVERED or finding.is_hidden or finding.is_at_cause or finding.mistake:
-            continue
-        if corrections := corrector.of_finding(finding).corrections:
-            result.findings[index] = at_correction(finding, corrections, corrector.required)
-    return result
-
-
-def at_correction(finding: Finding, corrections: Sequence[Correction], required: set[Line]) -> Finding:
-    """Return `finding` at the line of the first correction, with the other corrections as alternatives."""
-    first, *others = corrections
-    edit = first.edit
-    span, old, new = edit.replacements[0]
-    clients = fields_of(finding.phrase) if finding.reason == "affects-clients" else {}
-    message = clients.get("message", finding.phrase)
-    fields = fields_of(message)
-    is_explained = edit.line == (finding.file, finding.span.start.line)
-    if reason_of(message) == "undelivered" and not is_explained and reason_of(fields["why"]) != "no-filter-matches":
-        why = {
-            "spelling": phrase("misspelt-word", written=old, meant=new),
-            "direction": phrase("wrong-direction"),
-            "setting": phrase("blocking-setting", written=old),
-        }
-        message = phrase("undelivered", **{**fields, "why": why[edit.kind]})
-    if clients:
-        message = phrase("affects-clients", **{**clients, "message": message})
-    at_edit = moved(finding, (edit.file, span))
-    related = [
-        *(Related(edit.file, at, f"and `{was}` to `{now}`") for at, was, now in edit.replacements[1:]),
-        *(Related(other.edit.file, other.edit.replacements[0].span, f"or {other.edit.text}") for other in others),
-        *(at for at in at_edit.related if (at.file, at.span.start.line) in required - {edit.line}),
-    ]
-    alternatives = "".join(f"; or {other.edit.text} at {other.edit.file}:{other.edit.line[1]}" for other in others)
-    return replace(
-        at_edit,
-        message=message,
-        label={"spelling": f"did you mean `{new}`?", "direction": "wrong direction"}.get(edit.kind, "blocks the topic"),
-        help=first.advice + alternatives,
-        related=tuple(related),
-    )
 
 
 class Clues(NamedTuple):

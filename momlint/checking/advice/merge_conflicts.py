@@ -1,4 +1,8 @@
-"""Names an unfinished merge as the cause of the findings that its conflict markers produce, in any kind of file."""
+"""Names an unfinished merge as the cause of the findings that its conflict markers produce, in any kind of file.
+
+For example, a ``<<<<<<< HEAD`` line in ``mosquitto.conf`` reads as an unknown setting. The findings at the markers get
+one root cause, at the first marker.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +20,7 @@ if TYPE_CHECKING:
     from momlint.checking.options import Options
     from momlint.checking.results import FileResult
     from momlint.model.opened import Opened
-    from momlint.prove.interface import FleetServices
+    from momlint.rules.interface import FleetServices
 
 
 def lead_to_conflict_markers(

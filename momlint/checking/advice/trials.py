@@ -1,18 +1,22 @@
-"""Reads an input with other file contents, and checks it within a limit on its steps.
+"""Tries an edit in memory: reads an input with other file contents, checks it, and compares the findings.
 
-Counts the trials of a search, and their steps.
+The search for causes, the corrections of undelivered messages and ``fix`` all try their edits here:
 
-Checks only the topics that an edit can affect, and takes the results of the others from the run.
+    trials = Trials(unit, trial_options(options), Budget(trials=40))
+    before = trials.run({}, Depth.WHOLE)
+    after = trials.run({"conf/bridge.conf": edited}, Depth.WHOLE)
+    if before is not None and after is not None and after.improves_on(before):
+        explained = after.compared_with(before).removed
 
-The *part* of a trial has the topics that the edit can affect, and those that do not hold in the run. It is checked with
-and without the edit. Without it, the part must have the faults of the run, or else the trial checks the whole topology.
+A trial gives no `Outcome` if the `Budget` is spent, the files cannot be read, or the check reaches its limit. The
+limits count steps and not seconds, so the same files get the same trials on every machine.
 
-Summarises the check of a trial.
+An edit moves lines, and can change the example in a message. So `Comparison` recognises a finding by its rule, its file
+and its subject. One finding about undelivered messages can split into several, so it is recognised by its routes.
 
-Pairs the findings before and after an edit, to show what the edit removes and what it adds.
-
-An edit moves lines, and can change the example in a message. So a finding is recognised by its rule, its file and its
-subject. One finding about undelivered messages can split into several, so it is recognised by its routes.
+In a file with many topics, `Narrowing` checks only a *part*: the topics that the edit can affect, and those that do not
+hold in the run. It checks the part with and without the edit. Without the edit, the part must have the faults of the
+run, or else the trial checks the whole topology.
 """
 
 from __future__ import annotations
@@ -41,10 +45,10 @@ from momlint.findings.wording import without_lines
 from momlint.model.opened import Opened
 from momlint.model.topology.written_nodes import requirement_path
 from momlint.model.units import Deployment, Unit
-from momlint.prove.interface import FleetServices
 from momlint.prove.options import size_of
 from momlint.readers.inputs.kinds import TOPOLOGY
 from momlint.rules.analysers import complete
+from momlint.rules.interface import FleetServices
 from momlint.source.reader import Reader, read_any
 from momlint.source.workspace import ReadTimeout, Workspace
 
@@ -70,15 +74,6 @@ UNDELIVERED: Final = "MOM803"
 FindingKey: TypeAlias = tuple[Hashable, ...]
 #: The publisher, the subscriber and the requirement of an undelivered message, and the name of its failure scenario.
 Route: TypeAlias = tuple[Hashable, str | None]
-
-if TYPE_CHECKING:
-    from momlint.checking.options import Options
-    from momlint.checking.reading import Complete
-    from momlint.model.opened import Opened
-    from momlint.model.units import Unit
-    from momlint.source.workspace import Workspace
-
-    Reopen: TypeAlias = Callable[[Unit, Workspace, Complete], Opened]
 
 
 class Depth(enum.Enum):
@@ -111,6 +106,40 @@ def trial_options(options: Options) -> Options:
 def unit_of(opened: Opened) -> Unit:
     """Return the deployment or the topology file that an input was read from."""
     return opened.deployment or opened.source.file
+
+
+@dataclass(slots=True)
+class Budget:
+    """What a search may still spend. Several searches can share one budget.
+
+    No trial starts once the `trials` or the `steps` are used up. The first `assured` trials need no steps, so that a
+    large input gets a few too.
+    """
+
+    trials: float = math.inf
+    steps: float = math.inf
+    assured: int = 0
+
+    @property
+    def is_spent(self) -> bool:
+        """Return whether the budget allows no further trial."""
+        return self.trials <= 0 or (self.steps <= 0 and self.assured <= 0)
+
+    def start_trial(self) -> bool:
+        """Count a trial and return True, or return False if the budget is spent."""
+        if self.is_spent:
+            return False
+        self.trials -= 1
+        self.assured -= 1
+        return True
+
+    def spend(self, steps: int) -> None:
+        """Count the steps that a trial has taken."""
+        self.steps -= steps
+
+    def end(self) -> None:
+        """Allow no further trial."""
+        self.trials = 0
 
 
 class Trials:
@@ -202,6 +231,97 @@ class Trials:
         return None if result is None else Outcome.of(result, opened)
 
 
+class Outcome(NamedTuple):
+    """What a check has found in the input `opened`. `result` has the notes and the details of the proof.
+
+    `faults` has the errors, the warnings and the gaps, including the hidden ones. `routes` counts the required and the
+    forbidden routes, and `exempt_routes` those that failure scenarios exempt.
+    """
+
+    opened: Opened
+    result: FileResult
+    faults: tuple[Finding, ...]
+    routes: int
+    exempt_routes: int
+    #: Whether the check has decided every requirement, and whether all of them hold.
+    is_decided: bool
+    holds: bool
+
+    @classmethod
+    def of(cls, result: FileResult, opened: Opened) -> Outcome:
+        """Summarise the result of a check."""
+        faults = tuple(filter(is_fault, result.findings))
+        requirements = result.proof.requirements
+        is_decided = not (result.summary.undecided or result.is_stopped)
+        is_affected = any(finding.meaning.affects_verdict for finding in faults)
+        is_open = any(entry.violated or entry.undecided or entry.unchecked for entry in requirements)
+        routes = sum(entry.routes + entry.forbidden for entry in requirements)
+        holds = is_decided and not (is_affected or is_open)
+        return cls(opened, result, faults, routes, result.proof.exempt_routes, is_decided, holds)
+
+    def compared_with(self, before: Outcome) -> Comparison:
+        """Compare the faults with those of an earlier check."""
+        return Comparison(before.faults, self.faults)
+
+    def improves_on(self, before: Outcome) -> bool:
+        """Return whether this check is decided, lacks a fault of another, and has no new fault or exemption."""
+        exempts_more = before.is_decided and self.exempt_routes > before.exempt_routes
+        return self.is_decided and not exempts_more and self.compared_with(before).is_improvement
+
+
+class Comparison:
+    """The difference between the findings of two checks, in their order.
+
+    `removed` has the earlier findings of which nothing remains. `added` has the later findings that are new, more
+    severe or affect more, and those that show a check to be undecided or faulty.
+    """
+
+    def __init__(self, before: Sequence[Finding], after: Sequence[Finding]) -> None:
+        predecessors = _predecessors(before, after)
+        remaining = set(predecessors.values())
+        lost_before, lost_after = undelivered_routes(before), undelivered_routes(after)
+        self.removed: list[Finding] = []
+        for index, finding in enumerate(before):
+            routes = routes_of(finding)
+            if lost_after.isdisjoint(routes) if routes else index not in remaining:
+                self.removed.append(finding)
+        self.added: list[Finding] = []
+        for index, finding in enumerate(after):
+            if routes := routes_of(finding):
+                is_new = not lost_before.issuperset(routes)
+            else:
+                is_new = index not in predecessors or _is_worse(finding, before[predecessors[index]])
+            if is_new or finding.meaning.role in (FindingRole.UNDECIDED, FindingRole.BUG):
+                self.added.append(finding)
+
+    @property
+    def is_improvement(self) -> bool:
+        """Return whether the edit removes a finding and adds none."""
+        return bool(self.removed) and not self.added
+
+    @property
+    def fixed(self) -> list[Finding]:
+        """Return the removed findings, without those whose rule now says something else about their line or subject."""
+        successors, fixed = list(self.added), []
+        for finding in self.removed:
+            successor = next((other for other in successors if _is_reworded(finding, other)), None)
+            if successor is None:
+                fixed.append(finding)
+            else:
+                successors.remove(successor)
+        return fixed
+
+
+if TYPE_CHECKING:
+    from momlint.checking.options import Options
+    from momlint.checking.reading import Complete
+    from momlint.model.opened import Opened
+    from momlint.model.units import Unit
+    from momlint.source.workspace import Workspace
+
+    Reopen: TypeAlias = Callable[[Unit, Workspace, Complete], Opened]
+
+
 def _size(opened: Opened) -> int:
     return sum(size_of(loaded.topology) for loaded in opened.topologies if loaded.topology is not None)
 
@@ -210,40 +330,6 @@ def _needs_solver(opened: Opened) -> bool:
     """Return whether the input has a bridged topology with tolerated failures, which the solver may have to search."""
     topologies = (loaded.topology for loaded in opened.topologies if loaded.topology is not None)
     return any(topology.protocol == "relay" and topology.tolerate is not None for topology in topologies)
-
-
-@dataclass(slots=True)
-class Budget:
-    """What a search may still spend. Several searches can share one budget.
-
-    No trial starts once the `trials` or the `steps` are used up. The first `assured` trials need no steps, so that a
-    large input gets a few too.
-    """
-
-    trials: float = math.inf
-    steps: float = math.inf
-    assured: int = 0
-
-    @property
-    def is_spent(self) -> bool:
-        """Return whether the budget allows no further trial."""
-        return self.trials <= 0 or (self.steps <= 0 and self.assured <= 0)
-
-    def start_trial(self) -> bool:
-        """Count a trial and return True, or return False if the budget is spent."""
-        if self.is_spent:
-            return False
-        self.trials -= 1
-        self.assured -= 1
-        return True
-
-    def spend(self, steps: int) -> None:
-        """Count the steps that a trial has taken."""
-        self.steps -= steps
-
-    def end(self) -> None:
-        """Allow no further trial."""
-        self.trials = 0
 
 
 class Narrowing:
@@ -348,44 +434,6 @@ def with_topology(opened: Opened, topology: Topology) -> Opened:
     return replace(opened, topologies=[replace(opened.topologies[0], topology=topology)])
 
 
-class Outcome(NamedTuple):
-    """What a check has found in the input `opened`. `result` has the notes and the details of the proof.
-
-    `faults` has the errors, the warnings and the gaps, including the hidden ones. `routes` counts the required and the
-    forbidden routes, and `exempt_routes` those that failure scenarios exempt.
-    """
-
-    opened: Opened
-    result: FileResult
-    faults: tuple[Finding, ...]
-    routes: int
-    exempt_routes: int
-    #: Whether the check has decided every requirement, and whether all of them hold.
-    is_decided: bool
-    holds: bool
-
-    @classmethod
-    def of(cls, result: FileResult, opened: Opened) -> Outcome:
-        """Summarise the result of a check."""
-        faults = tuple(filter(is_fault, result.findings))
-        requirements = result.proof.requirements
-        is_decided = not (result.summary.undecided or result.is_stopped)
-        is_affected = any(finding.meaning.affects_verdict for finding in faults)
-        is_open = any(entry.violated or entry.undecided or entry.unchecked for entry in requirements)
-        routes = sum(entry.routes + entry.forbidden for entry in requirements)
-        holds = is_decided and not (is_affected or is_open)
-        return cls(opened, result, faults, routes, result.proof.exempt_routes, is_decided, holds)
-
-    def compared_with(self, before: Outcome) -> Comparison:
-        """Compare the faults with those of an earlier check."""
-        return Comparison(before.faults, self.faults)
-
-    def improves_on(self, before: Outcome) -> bool:
-        """Return whether this check is decided, lacks a fault of another, and has no new fault or exemption."""
-        exempts_more = before.is_decided and self.exempt_routes > before.exempt_routes
-        return self.is_decided and not exempts_more and self.compared_with(before).is_improvement
-
-
 def key_of(finding: Finding) -> FindingKey:
     """Return what identifies a finding after an edit. Several findings about one broker or topic can share it."""
     data, file = finding.data, finding.stable_location[0]
@@ -415,49 +463,6 @@ def undelivered_routes(findings: Iterable[Finding]) -> frozenset[Route]:
 def is_fault(finding: Finding) -> bool:
     """Return whether a finding is an error, a warning, or a note about input that was not checked."""
     return finding.severity is not Severity.NOTE or finding.meaning.role is not FindingRole.FAULT
-
-
-class Comparison:
-    """The difference between the findings of two checks, in their order.
-
-    `removed` has the earlier findings of which nothing remains. `added` has the later findings that are new, more
-    severe or affect more, and those that show a check to be undecided or faulty.
-    """
-
-    def __init__(self, before: Sequence[Finding], after: Sequence[Finding]) -> None:
-        predecessors = _predecessors(before, after)
-        remaining = set(predecessors.values())
-        lost_before, lost_after = undelivered_routes(before), undelivered_routes(after)
-        self.removed: list[Finding] = []
-        for index, finding in enumerate(before):
-            routes = routes_of(finding)
-            if lost_after.isdisjoint(routes) if routes else index not in remaining:
-                self.removed.append(finding)
-        self.added: list[Finding] = []
-        for index, finding in enumerate(after):
-            if routes := routes_of(finding):
-                is_new = not lost_before.issuperset(routes)
-            else:
-                is_new = index not in predecessors or _is_worse(finding, before[predecessors[index]])
-            if is_new or finding.meaning.role in (FindingRole.UNDECIDED, FindingRole.BUG):
-                self.added.append(finding)
-
-    @property
-    def is_improvement(self) -> bool:
-        """Return whether the edit removes a finding and adds none."""
-        return bool(self.removed) and not self.added
-
-    @property
-    def fixed(self) -> list[Finding]:
-        """Return the removed findings, without those whose rule now says something else about their line or subject."""
-        successors, fixed = list(self.added), []
-        for finding in self.removed:
-            successor = next((other for other in successors if _is_reworded(finding, other)), None)
-            if successor is None:
-                fixed.append(finding)
-            else:
-                successors.remove(successor)
-        return fixed
 
 
 def _predecessors(before: Sequence[Finding], after: Sequence[Finding]) -> dict[int, int]:

@@ -1,8 +1,8 @@
-"""Writes and checks the certificate record of one bridged topology.
+"""Writes and verifies the certificate record of one bridged topology.
 
-`momlint check --certificate` calls `write_record`, and `momlint verify` calls `check_record`. A record is a JSON object
-that lists the topology's files with their digests. It holds three proofs for those files: ranks for loop freedom, paths
-for required delivery, and replica counts for writable stores. `momlint.analysers.bridged.certificate` checks them.
+``momlint check --certificate`` calls `write_record`, and ``momlint verify`` calls `check_record`. A record is a JSON
+object that lists the topology's files with their digests. It holds three proofs for those files: ranks for loop
+freedom, paths for required delivery, and replica counts for writable stores. The checkers are in `momlint.prove`.
 """
 
 from __future__ import annotations
@@ -14,8 +14,8 @@ from typing import Any, NamedTuple, TypeAlias
 
 from momlint.checking.reading import open_unit
 from momlint.checking.units import files_of, units_of
-from momlint.model.bridged.form import BridgedNetwork, net_of
-from momlint.model.bridged.picks import before_failures, with_every_end
+from momlint.model.bridged.address_choices import before_failures, with_every_end
+from momlint.model.bridged.network import BridgedNetwork, net_of
 from momlint.model.bridged.requirements import requirements_of
 from momlint.model.opened import Opened, gaps, real_location
 from momlint.model.topology.load import LoadedTopology

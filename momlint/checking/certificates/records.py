@@ -8,14 +8,14 @@ from momlint.checking.options import Options
 from momlint.checking.results import FileResult, refutes
 from momlint.checking.verdict import decide, why_uncertifiable
 from momlint.findings.verdict import Property
-from momlint.model.bridged.form import BridgedNetwork
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.requirements import requirements_of
 from momlint.model.opened import Opened
 from momlint.model.units import first_file
 from momlint.prove.bridged.deliveries.paths import delivering_paths
 from momlint.prove.certificates.bridged.loops import Unproved
-from momlint.prove.interface import FleetServices
 from momlint.rules.bridged.analyser import BRIDGED
+from momlint.rules.interface import FleetServices
 
 #: A record covers at most this many required routes.
 MAX_ROUTES = 200_000

@@ -1,11 +1,16 @@
-"""Checks the classes of a topology file in slices, and then each unit of the classes that have a finding.
+"""Checks a topology file with large tables class by class, and merges the results into that of the whole file.
 
-Merges the results of slices into that of the whole topology file.
+Suppose that a million topics take 40 different routes. The rows of one topic are a *unit*, and units that differ only
+in their name form a *class*. A *slice* is the topology file with only some units. `check_by_class` takes these steps:
 
-A unit counts in one slice, as often as its class has units. The anchors and the written entries are in every slice.
-They count once, with their worst result.
+1. It checks slices that hold one unit of each of the 40 classes.
+2. If a unit has a finding, it checks all units of that class too, so that each finding is at its own row.
+3. `combined` merges the findings, and `combined_proof` the claims.
 
-Merges the claims of slices. Each slice has the whole network, so only what concerns topics adds up.
+A unit counts in one slice, as often as its class has units. The network, the written entries and the *anchors*, the
+units that others depend on, are in every slice. They count once, with their worst result.
+
+A step raises `Dependent` if the topics may affect each other. The caller then checks the file as a whole.
 """
 
 from __future__ import annotations
@@ -45,7 +50,7 @@ from momlint.rules.bridged.proof import FORBIDDEN
 
 if TYPE_CHECKING:
     from momlint.checking.options import Options
-    from momlint.prove.interface import FleetServices
+    from momlint.rules.interface import FleetServices
 
 
 #: The search for causes reads a slice again for each edit, so it runs only if the failing units are this few.

@@ -1,12 +1,18 @@
-"""Divides the units of some stems into classes, and answers the driver's questions about them.
+"""Divides the topics of large tables into *classes*, so that one check decides all the topics of a class.
 
-One process has a single partition with all rows. On Spark, each executor has some partitions.
+A *stem* is a topic without the prefixes that links add or strip, and a *unit* is all the rows of one stem:
 
-Picks the units that must be in every slice, because another unit or a written entry depends on them.
+    allow.csv             topics.csv
+    dc01,hub,orders       orders,dc01,hub
+    dc01,hub,refunds      refunds,dc01,hub
 
-Adds up the classes of several partitions. The counts are columns, so the driver builds no object for a class.
+These two units have equal rows, apart from the stem. They are one class unless a filter such as ``ord*`` matches only
+one of them. The *signature* of a stem says what the written filters and the product make of it.
 
-Says what the written filters and the product make of a stem. Units with equal rows and signatures are a class.
+- `Signer` computes the signatures.
+- `Anchors` picks the units that must be in every check, because another unit or a written entry depends on them.
+- `Partition` divides the other units into classes. One process has a single partition, and Spark has many.
+- `merged_counts` adds up the classes of all partitions. The counts are columns, so no class needs an object.
 """
 
 from __future__ import annotations
@@ -30,7 +36,7 @@ from momlint.model.facts.forwarding import LINK_KINDS
 from momlint.model.facts.special_topics import HEARTBEATS, alias_levels
 from momlint.model.facts.syntaxes import Syntax, has_wildcards
 from momlint.model.topology.table_layout import WrittenTopic, written_topics
-from momlint.rules.bridged.deliveries.keys import Speller, resembling
+from momlint.rules.bridged.deliveries.doubtful_requirements import Speller, resembling
 from momlint.source.doubtful_rows import is_error_value
 
 if TYPE_CHECKING:

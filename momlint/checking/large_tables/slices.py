@@ -1,20 +1,16 @@
-"""Reads the large tables of a topology file in this process, and cuts slices out of them.
+"""Cuts *slices* out of the large tables of a topology file, and checks one slice.
 
-Checks a slice, and folds the records of its sound units (see `momlint.findings.folded`).
+A slice is the same file with only a few *units*. A unit is the rows of one topic, and may stand for a whole class of
+topics with equal rows. For example, a slice with the rows of ``orders`` can decide 5,000 topics that take its route.
 
-A unit is *sound* if no finding mentions it, and if its requirements hold and have no secret in their keys. Such a unit
-needs no further check. Its slice therefore weights and adds up its counts, so that the driver need not visit it.
-
-Keeps what the driver knows about a topology file with large tables: its network, anchors and classes.
-
-The rows stay in partitions. `Catalogue` has one in this process, and `SpreadCatalogue` has several on Spark.
-
-Defines a slice, which holds all its data, so that any process or Spark executor can check it.
-
-Adds up what the slices have made of their rows, and compares that with the rows that were read.
-
-A slice counts the rows that its loader has checked, reported or left unselected. A unit's rows count once for each unit
-of its class. If a reader, a partition or a slice loses a row, the sum is too small, and the classes prove nothing.
+1. `ClassIndex` knows the network and the classes. `Catalogue` is the one that keeps all rows in this process, and
+   `SpreadCatalogue` keeps them on Spark.
+2. A `Slice` holds all its data, so any process or executor can check it.
+3. `check_and_fold` checks a slice, and packs the results of its sound units into columns (see
+   `momlint.findings.folded`). A unit is *sound* if no finding mentions it, and if its requirements hold and have no
+   secret in their keys. The driver need not visit such a unit.
+4. `require_all_rows` compares the rows that the slices stand for with those that were read. If a reader, a partition or
+   a slice has lost a row, the sum is too small, and the classes prove nothing.
 """
 
 from __future__ import annotations
@@ -72,7 +68,7 @@ if TYPE_CHECKING:
     from momlint.model.opened import Opened
     from momlint.model.topology.resolved import Topology
     from momlint.model.topology.short_forms.row_tables import WrittenEntry
-    from momlint.prove.interface import FleetServices
+    from momlint.rules.interface import FleetServices
 
 
 T = TypeVar("T")
@@ -526,7 +522,7 @@ class SliceResult(NamedTuple):
     tally: Tally = Tally()
     #: The ``replicas`` and ``min_insync_replicas`` of its topics, if a stopped mirror can stop a shared flow.
     mirror_numbers: frozenset[tuple[int, int]] = frozenset()
-    #: The weighted requirements of the sound units, which the `result` lacks. See `momlint.checking.large_tables.slices`.
+    #: The weighted requirements of the sound units, which the `result` lacks. See `check_and_fold`.
     folded: Sequence[CheckedRequirement] = ()
 
     def units_in(self, finding: Finding, unit_of: Callable[[str], int | None]) -> set[int]:

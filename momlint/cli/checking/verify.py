@@ -15,7 +15,7 @@ from momlint.findings.verdict import Standing
 
 if TYPE_CHECKING:
     from momlint.checking.certificates.routed import VerifiedRecord
-    from momlint.model.bridged.form import BridgedNetwork
+    from momlint.model.bridged.network import BridgedNetwork
     from momlint.model.opened import Opened
     from momlint.prove.certificates.routed.form import ProvedCounts
 

@@ -151,7 +151,7 @@ def _cub(loaded: LoadedTopology) -> str:
 
 def _bridged(loaded: LoadedTopology, arguments: RenderArguments) -> str:
     from momlint.base.errors import TooLarge
-    from momlint.model.bridged.form import net_of
+    from momlint.model.bridged.network import net_of
     from momlint.prove.bridged.loops.causes import suspect_links
     from momlint.prove.bridged.specifications.export import MAX_STEPS, render_smt2, render_smv
     from momlint.tools.export.bridged import export_of

@@ -23,9 +23,9 @@ from momlint.findings.baseline import Baseline
 from momlint.findings.verdict import STATED, Property, State
 from momlint.model.opened import Opened
 from momlint.model.topology import LoadedTopology
-from momlint.prove.interface import Request
 from momlint.readers.inputs.lookup import named_by
 from momlint.rules.bridged.analyser import check_only_requirements
+from momlint.rules.interface import Request
 from momlint.run.checking import Run
 from momlint.source.quoting import commented, yaml_list, yaml_name
 from momlint.tools.flow.topology import OpenedTopology, topologies_of

@@ -81,7 +81,7 @@ def exposed_writes(old: LoadedTopology, new: LoadedTopology) -> Iterator[Weakeni
 
 def _writes_of(topology: Topology) -> list[_Write]:
     """Return the result for each replicated store of a durable entry. Raises `TooLarge`."""
-    from momlint.model.bridged.form import net_of
+    from momlint.model.bridged.network import net_of
     from momlint.model.bridged.requirements import requirements_of
     from momlint.prove.bridged.durability.acknowledged import acknowledged_writes, stays_writable
     from momlint.prove.bridged.stores.routes import RouteFinder

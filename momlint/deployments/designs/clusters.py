@@ -18,7 +18,7 @@ from momlint.deployments.designs.context import DIFFERS, Difference, Sides, stor
 from momlint.deployments.designs.missing_stores import MissingStores
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.findings.verdict import Limit
-from momlint.model.bridged.form import net_of
+from momlint.model.bridged.network import net_of
 from momlint.model.bridged.requirements import requirements_of
 from momlint.model.bridged.stores import published_name
 from momlint.model.facts.stores import StoreSetting, replica_count

@@ -21,7 +21,7 @@ from momlint.model.opened import Opened
 from momlint.model.topology.covering import covers
 from momlint.model.topology.design import Ends, directions
 from momlint.model.topology.resolved import Link, Topic, Topology
-from momlint.prove.interface import FleetServices
+from momlint.rules.interface import FleetServices
 
 if TYPE_CHECKING:
     from momlint.checking.options import Options

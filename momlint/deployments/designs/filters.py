@@ -13,8 +13,8 @@ from typing import Final, NamedTuple, TypeAlias
 
 from momlint.base.errors import TooLarge
 from momlint.model.bridged.filters import Tokens, begins, exactly
-from momlint.model.bridged.form import net_of
 from momlint.model.bridged.link_filters import ArcFilter, PrefixIndex, prefix_of
+from momlint.model.bridged.network import net_of
 from momlint.model.bridged.topic_sets import Constrained, Constraint, TopicSets, whole
 from momlint.model.facts.syntaxes import Syntax
 from momlint.model.topology.design import filters_of

@@ -13,7 +13,7 @@ from momlint.deployments.designs.context import Sides
 from momlint.model.opened import Opened
 from momlint.model.topology.covering import TopicIndex
 from momlint.model.topology.design import Ends, directions, filters_of
-from momlint.prove.interface import FleetServices
+from momlint.rules.interface import FleetServices
 
 if TYPE_CHECKING:
     from momlint.checking.options import Options

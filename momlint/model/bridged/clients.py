@@ -28,8 +28,8 @@ from typing import Final, NamedTuple
 from momlint.base.phrasing import phrase
 from momlint.base.spelling import is_slip
 from momlint.model.bridged.filters import Language, Tokens, unshared
-from momlint.model.bridged.form import Arc, BridgedNetwork, BrokerGuard
 from momlint.model.bridged.link_filters import ArcFilter, PrefixIndex, overlap, prefix_of
+from momlint.model.bridged.network import Arc, BridgedNetwork, BrokerGuard
 from momlint.model.bridged.requirements import Requirement
 from momlint.model.bridged.topic_sets import Constrained, Constraint, TopicSets, beginning, whole
 from momlint.model.facts.choices import Choice

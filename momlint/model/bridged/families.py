@@ -20,8 +20,8 @@ from itertools import combinations, product
 from typing import NamedTuple, TypeAlias
 
 from momlint.model.bridged.filters import Tokens
-from momlint.model.bridged.form import Arc, BridgedNetwork
 from momlint.model.bridged.link_filters import PrefixIndex, prefix_after, prefix_of
+from momlint.model.bridged.network import Arc, BridgedNetwork
 
 #: Returns whether the arcs with two numbers never work at the same time.
 AreExclusive: TypeAlias = Callable[[int, int], bool]

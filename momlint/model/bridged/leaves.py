@@ -29,8 +29,8 @@ from momlint.model.bridged.families import (
     topic_channels,
 )
 from momlint.model.bridged.filters import Tokens
-from momlint.model.bridged.form import Arc, BridgedNetwork, processing_time
 from momlint.model.bridged.link_filters import ArcFilter, prefix_after, prefix_of
+from momlint.model.bridged.network import Arc, BridgedNetwork, processing_time
 from momlint.model.bridged.requirements import Requirement
 from momlint.model.bridged.subscriptions import Need
 from momlint.model.bridged.traits import IRRELEVANT_OF_BROKERS, IRRELEVANT_OF_LINKS, all_fields_except

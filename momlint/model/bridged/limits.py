@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Final, TypeVar
 from momlint.base.clock import limited
 
 if TYPE_CHECKING:
-    from momlint.model.bridged.form import BridgedNetwork
+    from momlint.model.bridged.network import BridgedNetwork
 
 
 #: The maximum number of findings of one kind.

@@ -19,8 +19,8 @@ from momlint.base.errors import TooLarge
 from momlint.base.search import reachable
 from momlint.findings import Place
 from momlint.model.bridged.filters import Pattern, Tokens, exactly
-from momlint.model.bridged.form import BridgedNetwork
 from momlint.model.bridged.link_filters import overlap
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.scenarios import Moves
 from momlint.model.bridged.subscriptions import Need, overlapping_filter
 from momlint.model.bridged.topic_sets import Constrained, Constraint, TopicSets, whole

@@ -16,8 +16,8 @@ from typing import NamedTuple
 from momlint.base.components import connected
 from momlint.base.phrasing import joined, phrase
 from momlint.findings import Place
-from momlint.model.bridged.form import Arc, BridgedNetwork
-from momlint.model.bridged.picks import Way, preferred
+from momlint.model.bridged.address_choices import Way, preferred
+from momlint.model.bridged.network import Arc, BridgedNetwork
 from momlint.model.bridged.subscriptions import Need
 from momlint.model.failures import FailureCounter
 from momlint.model.topology.covered_failures import covers_colour

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.base.errors import TooLarge
 from momlint.model.bridged.filters import Tokens, exactly
-from momlint.model.bridged.form import Arc, BridgedNetwork
+from momlint.model.bridged.network import Arc, BridgedNetwork
 from momlint.model.bridged.requirements import MirroredNames, Requirement
 from momlint.model.bridged.topic_sets import Constrained, Constraint, TopicSets, beginning, whole
 from momlint.model.facts.designed_stores import CLUSTERING, WITHOUT_ENTRY, EntryStore, store_at, stored_subject

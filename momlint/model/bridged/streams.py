@@ -16,7 +16,7 @@ from functools import cached_property
 from itertools import product
 from typing import NamedTuple
 
-from momlint.model.bridged.form import Arc, BridgedNetwork
+from momlint.model.bridged.network import Arc, BridgedNetwork
 from momlint.model.bridged.requirements import Requirement
 from momlint.model.bridged.scenarios import Scenario
 from momlint.model.facts.designed_stores import EntryStore, stored_subject

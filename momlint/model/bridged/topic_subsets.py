@@ -23,8 +23,8 @@ from momlint.base.regex.syntax import Malformed, Unsupported
 from momlint.findings.masking import mask
 from momlint.findings.routes import RecordedSubset
 from momlint.model.bridged.filters import Item, Language, Pattern, Tokens
-from momlint.model.bridged.form import BridgedNetwork
 from momlint.model.bridged.link_filters import PrefixIndex
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.requirements import with_other_prefix
 from momlint.model.bridged.topic_sets import Constrained, Constraint, TopicSets, beginning, whole
 from momlint.model.facts.syntaxes import Syntax

@@ -32,7 +32,7 @@ from typing import Final, NamedTuple
 
 from momlint.base.search import reachable
 from momlint.findings import Place
-from momlint.model.bridged.form import BridgedNetwork
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.topic_class import BrokerTopic
 from momlint.model.network.topics import MQTT_FILTERS
 from momlint.model.recorded_plan import RecordedPlan, Values, is_retired

@@ -26,10 +26,10 @@ from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
 from momlint.findings.verdict import EngineUse, Property, SolverCheck, Trusted, add_engine_use, add_engine_uses
 from momlint.model.bridged.families import Channel, TopicFamily
-from momlint.model.bridged.form import BridgedNetwork, Time
+from momlint.model.bridged.network import BridgedNetwork, Time
 from momlint.model.bridged.topic_class import BrokerTopic, Rewritten, Step, TopicClass
+from momlint.prove.bridged.graph.arrival_orders import meets_race
 from momlint.prove.bridged.graph.copies import ClassOutcome
-from momlint.prove.bridged.graph.orders import meets_race
 from momlint.solvers.bridged import copies as smt
 from momlint.solvers.bridged.copies import (
     OrderClaim,

@@ -12,12 +12,12 @@ from typing import NamedTuple
 
 from momlint.base.word_index import WordIndex
 from momlint.model.bridged.filters import Pattern, Tokens, exactly
-from momlint.model.bridged.form import Arc
 from momlint.model.bridged.link_filters import ArcFilter, PrefixIndex, overlap, prefix_of
+from momlint.model.bridged.network import Arc
 from momlint.model.bridged.subscriptions import Need
 from momlint.model.bridged.topic_class import BrokerTopic, Rewritten, Step, TopicClass
 from momlint.model.bridged.topic_sets import Constrained, beginning, whole
-from momlint.prove.bridged.graph.scope import FilterIndex
+from momlint.prove.bridged.graph.forwarding import FilterIndex
 from momlint.prove.bridged.loops.search import Outcomes
 
 #: The search from the single topics ends after this many steps for each filter, and for each of those topics.

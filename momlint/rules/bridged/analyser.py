@@ -16,11 +16,11 @@ from momlint.base.phrasing import phrase
 from momlint.findings import CheckedRequirement, Draft
 from momlint.findings.catalogue import Check
 from momlint.prove.conclusions import Disagreement, FaultyRoutes
-from momlint.prove.interface import Analysis, FleetServices, Outcome, Request
 from momlint.rules.bridged.context import BridgedContext
 from momlint.rules.bridged.proof import Results, outcome_of
 from momlint.rules.conclusions import Conclusion, Conclusions
 from momlint.rules.input_errors import stopped_analysis
+from momlint.rules.interface import Analysis, FleetServices, Outcome, Request
 from momlint.rules.structure import checks_of
 
 if TYPE_CHECKING:
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
 
 class BridgedAnalyser:
-    """The analyser for bridged topologies. Implements `momlint.prove.interface.Analyser`."""
+    """The analyser for bridged topologies. Implements `momlint.rules.interface.Analyser`."""
 
     name = "relayed"
     section = "brokers"
@@ -62,7 +62,7 @@ def check_only_requirements(loaded: LoadedTopology, request: Request) -> tuple[C
 
 
 class _BridgedAnalysis:
-    """One run of the stages. Implements `momlint.prove.interface.Analysis`."""
+    """One run of the stages. Implements `momlint.rules.interface.Analysis`."""
 
     def __init__(self, loaded: LoadedTopology, request: Request) -> None:
         self._context = BridgedContext(loaded, request)

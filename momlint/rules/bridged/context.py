@@ -28,8 +28,8 @@ from momlint.findings import Draft, Place
 from momlint.model.bridged.limits import MOST
 from momlint.model.topology.service_levels import service_levels
 from momlint.prove.conclusions import CutShort, Disagreement, Keys, Unanswered, Undecided
-from momlint.prove.interface import Request
 from momlint.rules.conclusions import Conclusion, Conclusions, gaps_among, set_aside
+from momlint.rules.interface import Request
 from momlint.rules.wording import merged_findings
 
 if TYPE_CHECKING:
@@ -100,8 +100,8 @@ class BridgedContext:
     @cached_property
     def outcomes(self) -> Outcomes:
         """Return the searches of the topology, which run on demand. They count their own queries and time limits."""
-        from momlint.model.bridged.form import net_of
         from momlint.model.bridged.limits import RequirementLimits
+        from momlint.model.bridged.network import net_of
         from momlint.prove.bridged.loops.search import Outcomes
         from momlint.prove.bridged.reductions.topics import skipped_keys
 

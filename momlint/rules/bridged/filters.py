@@ -26,8 +26,8 @@ from momlint.base.spelling import WORD
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.findings.catalogue import Check
 from momlint.model.bridged.filters import begins, exactly
-from momlint.model.bridged.form import BridgedNetwork
 from momlint.model.bridged.link_filters import ArcFilter, prefix_of
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.scenarios import failover_targets_of
 from momlint.model.bridged.subscriptions import Need
 from momlint.model.bridged.topic_sets import Constrained, Constraint, whole

@@ -31,9 +31,9 @@ from momlint.model.topology.resolved import Topology
 from momlint.model.topology.written_entries import topic_label
 from momlint.prove.conclusions import Checked, CutShort, Disagreement, Ledger, Repeated, Unanswered, Undecided
 from momlint.prove.exemptions import BrokerLosses
-from momlint.prove.interface import Outcome
 from momlint.rules.bridged.context import BridgedContext
 from momlint.rules.conclusions import Conclusion, Conclusions, Gap
+from momlint.rules.interface import Outcome
 from momlint.rules.wording import level_scopes, tolerated_loss
 
 if TYPE_CHECKING:

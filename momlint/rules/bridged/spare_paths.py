@@ -19,7 +19,7 @@ from typing import TypeAlias
 
 from momlint.base.phrasing import phrase
 from momlint.findings import CheckedRequirement, Draft
-from momlint.model.bridged.form import has_unknown_latency, lacks_latency
+from momlint.model.bridged.network import has_unknown_latency, lacks_latency
 from momlint.model.bridged.scenarios import movable_brokers
 from momlint.model.topology.resolved import Topic
 from momlint.model.topology.takeover import ROLES, targets_of

@@ -152,7 +152,7 @@ def _check_custom_rules(context: BridgedContext) -> Conclusions:
     rules = [rule for rule in request.policies if request.selects(rule.code) and rule.speaks_of(topics)]
     if not rules:
         return Conclusions()
-    from momlint.rules.bridged.custom import check_custom_rules
+    from momlint.rules.bridged.custom_rules import check_custom_rules
 
     return check_custom_rules(context, rules)
 

@@ -9,9 +9,9 @@ from typing import TypeVar
 
 from momlint.base.phrasing import counted, listed, phrase
 from momlint.findings import Draft, Place, RelatedDraft, Witness
-from momlint.model.bridged.form import BridgedNetwork
+from momlint.model.bridged.address_choices import picks_of
 from momlint.model.bridged.limits import MOST, is_at_limit
-from momlint.model.bridged.picks import picks_of
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.scenarios import Scenario
 from momlint.model.topology.resolved import Topic, Topology
 

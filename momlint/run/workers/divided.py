@@ -28,7 +28,7 @@ import numpy as np
 from momlint.base.access import MEGABYTE
 from momlint.base.clock import off_the_clock
 from momlint.checking import FileResult, FleetServices, Options, Tables, Unit, undecided_file
-from momlint.model.bridged.form import BridgedNetwork
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.routed.arcs import is_two_way, known_connected
 from momlint.model.routed.blocks import blocks
 from momlint.model.routed.overlay import Overlay
@@ -79,13 +79,13 @@ if TYPE_CHECKING:
     from momlint.prove.bridged.graph.coverage import CoveragePart, PublicationCoverage
     from momlint.prove.bridged.loops.shards import Shard, ShardResult
     from momlint.prove.bridged.stores.stalled_routes import Previews, StoreTrialResult
-    from momlint.prove.interface import Request
     from momlint.prove.routed.budgets.lengths import LengthQuery, MeasuredRoutes
     from momlint.prove.routed.budgets.paths import FoundPaths, PathQuery
     from momlint.prove.routed.cases import CutQuery
     from momlint.prove.routed.graph.latency import Timings
     from momlint.prove.routed.table_scans import SweepKind, SweepResult
     from momlint.rules.bridged.failures.scenarios import Failures, ScenarioPreview
+    from momlint.rules.interface import Request
     from momlint.solvers.sessions import SolverLimits
 
 

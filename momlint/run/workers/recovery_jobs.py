@@ -40,8 +40,8 @@ if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.resolved import Topology
     from momlint.plan.recovery.write import Form
-    from momlint.prove.interface import Request
     from momlint.prove.options import EngineChoice
+    from momlint.rules.interface import Request
 
 
 #: CPU seconds per destination, colour and broker, with a margin for writing. Single link failures measured 3.7e-9 with

@@ -104,7 +104,7 @@ from momlint.source.tables import RowBatch
 
 if TYPE_CHECKING:
     from momlint.checking import Options
-    from momlint.prove.interface import FleetServices
+    from momlint.rules.interface import FleetServices
 
 
 T = TypeVar("T")

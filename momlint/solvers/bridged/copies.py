@@ -21,7 +21,7 @@ from momlint.base.clock import cpu_seconds
 from momlint.base.phrasing import phrase
 from momlint.base.rendering import template
 from momlint.model.bridged.forks import ChoiceGroup
-from momlint.model.bridged.form import UNLIMITED_COUNTER, Arc, BridgedNetwork
+from momlint.model.bridged.network import UNLIMITED_COUNTER, Arc, BridgedNetwork
 from momlint.model.bridged.topic_class import BrokerTopic, Rewritten, Step, TopicClass
 from momlint.solvers.bridged.flow import HopGraph, Nodes, UnrolledHop
 from momlint.solvers.choose import open_session

@@ -28,9 +28,9 @@ from itertools import product
 from typing import Final, NamedTuple, TypeAlias
 
 from momlint.base.components import connected
+from momlint.model.bridged.address_choices import Way, preferred
 from momlint.model.bridged.clients import EndToEnd
-from momlint.model.bridged.form import Arc, BridgedNetwork
-from momlint.model.bridged.picks import Way, preferred
+from momlint.model.bridged.network import Arc, BridgedNetwork
 from momlint.model.bridged.requirements import Requirement, Subscriber
 from momlint.model.bridged.scenarios import FailureUnit, elements, failover_targets_of, may_fail
 from momlint.model.topology.resolved import Link, Tolerate

@@ -34,7 +34,7 @@ from momlint.base.rendering import template
 from momlint.model.bridged.families import Channel, TopicFamily, may_follow, unbounded_channels
 from momlint.model.bridged.filters import Pattern
 from momlint.model.bridged.forks import Fork
-from momlint.model.bridged.form import Arc, BridgedNetwork, Time, arc_time, processing_time
+from momlint.model.bridged.network import Arc, BridgedNetwork, Time, arc_time, processing_time
 from momlint.model.bridged.topic_class import BrokerTopic, Rewritten, Step, TopicClass
 from momlint.model.bridged.topic_sets import Constraint
 from momlint.model.facts.choices import Choice

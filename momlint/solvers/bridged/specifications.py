@@ -14,7 +14,7 @@ from typing import NamedTuple, TypeAlias
 from momlint.base.components import strong_components
 from momlint.base.phrasing import phrase
 from momlint.base.rendering import template
-from momlint.model.bridged.form import BridgedNetwork
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.topic_class import Rewritten, TopicClass
 from momlint.model.formulas.syntax import (
     TRUE,

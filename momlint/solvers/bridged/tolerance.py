@@ -28,10 +28,10 @@ from typing import NamedTuple, TypeAlias
 from momlint.base.components import strong_components
 from momlint.base.errors import TooLarge
 from momlint.base.rendering import template
-from momlint.model.bridged.form import BridgedNetwork
+from momlint.model.bridged.known_faults import Faults
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.scenarios import FailureUnit, Scenario, may_fail
 from momlint.model.topology.tolerated import ToleratedCase
-from momlint.prove.bridged.graph.known_faults import Faults
 from momlint.solvers.bridged.failures import ALWAYS, Condition, FailureModel, negated
 from momlint.solvers.bridged.flow import Nodes, TimeBudget, UnrolledHop
 from momlint.solvers.sessions import Every, Formula, No, SolverModel, SolverSession, Some

@@ -14,11 +14,11 @@ from dataclasses import replace
 from statistics import median
 
 from momlint.base.errors import TooLarge
-from momlint.model.bridged.form import BridgedNetwork
 from momlint.model.bridged.leaves import Leaves, TwinEdges
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.subscriptions import Need
 from momlint.model.formulas.syntax import BrokerUp, VariableIn, atoms
-from momlint.prove.bridged.graph.classes import Classes
+from momlint.prove.bridged.graph.topic_classes import Classes
 from momlint.prove.bridged.requirements.listing import list_requirements
 from momlint.prove.bridged.specifications.export import MAX_STEPS, Export, Omitted, steps_of
 from momlint.prove.bridged.specifications.paths import PathModel

@@ -20,10 +20,10 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.base.errors import TooLarge
 from momlint.findings import Finding, Fix, Place, Span
-from momlint.model.bridged.form import Arc, BridgedNetwork, net_of
+from momlint.model.bridged.network import Arc, BridgedNetwork, net_of
 from momlint.model.topology.foreign_filters import fitting_forms
 from momlint.model.topology.rewriting import route_of
-from momlint.prove.bridged.deliveries.judge import check_requirements
+from momlint.prove.bridged.deliveries.requirements import check_requirements
 from momlint.prove.bridged.deliveries.subscriptions import UndeliveredMessage, missing
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.rules.bridged.deliveries.requirements import causes as causes_of

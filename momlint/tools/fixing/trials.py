@@ -35,15 +35,15 @@ from momlint.checking.units import affected_by, units_of
 from momlint.findings import Finding, Severity
 from momlint.findings.meaning import FindingRole
 from momlint.model.bridged.filters import Tokens
-from momlint.model.bridged.form import Arc, BridgedNetwork, net_of
+from momlint.model.bridged.network import Arc, BridgedNetwork, net_of
 from momlint.model.bridged.scenarios import colours_of
 from momlint.model.bridged.subscriptions import Need
 from momlint.model.bridged.topic_class import Rewritten, TopicClass
 from momlint.model.opened import Opened
 from momlint.model.topology.rewriting import Rewriting
 from momlint.model.units import first_file
-from momlint.prove.bridged.graph.classes import Classes
 from momlint.prove.bridged.graph.copies import compute_outcome
+from momlint.prove.bridged.graph.topic_classes import Classes
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.readers.products.registry import kind_of
 from momlint.report.changes import describe_loss

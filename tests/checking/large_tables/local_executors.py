@@ -5,7 +5,7 @@ from pathlib import Path
 from unittest.mock import patch
 from urllib.parse import quote
 
-from momlint.prove.interface import FleetServices
+from momlint.rules.interface import FleetServices
 from momlint.run.workers import spark_large_tables
 from momlint.run.workers.pool import unpacked
 from momlint.run.workers.spark_shuffles import ANSWER, CHUNK, STOP, Record, RunStage, ShuffleResult, SparkRows

@@ -3,7 +3,7 @@
 import pytest
 
 from momlint.base.errors import TooLarge
-from momlint.prove.bridged.graph.classes import Classes
+from momlint.prove.bridged.graph.topic_classes import Classes
 
 MAX_HOPS = 10_000
 

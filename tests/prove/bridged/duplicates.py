@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 
-from momlint.model.bridged.form import BridgedNetwork
+from momlint.model.bridged.network import BridgedNetwork
 from tests.prove.bridged.brute import Found
 from tests.reference.bridged_topics import matches
 

@@ -6,13 +6,13 @@ from momlint.base.access import Access
 from momlint.checking.reading import open_bytes
 from momlint.findings import Draft
 from momlint.model.bridged.filters import Tokens
-from momlint.model.bridged.form import BridgedNetwork
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.topic_class import TopicClass
 from momlint.model.topology import Topology
-from momlint.prove.bridged.deliveries.judge import check_requirements
+from momlint.prove.bridged.deliveries.requirements import check_requirements
 from momlint.prove.bridged.deliveries.violations import DeliveryVerdict
-from momlint.prove.bridged.graph.classes import Classes
 from momlint.prove.bridged.graph.copies import compute_outcome
+from momlint.prove.bridged.graph.topic_classes import Classes
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.rules.bridged.failures import lost_routes
 from momlint.solvers.bridged.copies import decide

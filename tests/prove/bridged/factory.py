@@ -6,7 +6,7 @@ import yaml
 
 from momlint.base.access import Access
 from momlint.checking.reading import open_bytes
-from momlint.model.bridged.form import net_of
+from momlint.model.bridged.network import net_of
 from tests.prove.bridged import brute
 
 FACTORY = """\

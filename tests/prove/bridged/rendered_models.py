@@ -14,7 +14,7 @@ from momlint.base.errors import TooLarge
 from momlint.checking import Options
 from momlint.cli import topologies
 from momlint.findings import Severity
-from momlint.model.bridged.form import net_of
+from momlint.model.bridged.network import net_of
 from momlint.prove.bridged.specifications.export import Export, render_smt2, render_smv
 from momlint.run.options import ReadingOptions
 from momlint.solvers.nusmv import run

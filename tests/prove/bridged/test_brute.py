@@ -8,9 +8,9 @@ from collections.abc import Callable
 import pytest
 
 from momlint.base.errors import TooLarge
-from momlint.model.bridged.form import net_of
-from momlint.prove.bridged.graph.classes import Classes
+from momlint.model.bridged.network import net_of
 from momlint.prove.bridged.graph.copies import compute_outcome
+from momlint.prove.bridged.graph.topic_classes import Classes
 from tests.prove.bridged.brute import GENERATORS, published, random_filter, random_topic
 from tests.prove.bridged.engines import by_graph, by_smt, holds, topology_of
 from tests.reference.bridged_topics import matches

@@ -12,7 +12,7 @@ from momlint.base.access import Access
 from momlint.checking import Options
 from momlint.checking.adjusting import analyse_input
 from momlint.checking.reading import open_bytes
-from momlint.prove.interface import FleetServices
+from momlint.rules.interface import FleetServices
 from tests.support.budget import seeds
 from tests.support.checking import lint_files
 

@@ -8,11 +8,11 @@ import pytest
 
 from bench.topologies.bench_estates import estate_text
 from momlint.model.bridged.filters import exactly
-from momlint.model.bridged.form import net_of
+from momlint.model.bridged.network import net_of
 from momlint.model.bridged.subscriptions import Need
 from momlint.model.bridged.topic_sets import TopicSets
-from momlint.rules.bridged.deliveries import obstacles
-from momlint.rules.bridged.deliveries.obstacles import AlikeCauses, RepairSearch
+from momlint.prove.bridged.deliveries import obstacles
+from momlint.prove.bridged.deliveries.obstacles import AlikeCauses, RepairSearch
 from tests.checking.deployments import OPEN, topology
 from tests.prove.bridged.engines import topology_of
 from tests.prove.bridged.estates import random_estate

@@ -10,7 +10,7 @@ import pytest
 from momlint.base.access import Access
 from momlint.checking import Options, lint_bytes
 from momlint.checking.reading import open_bytes
-from momlint.model.bridged.form import net_of
+from momlint.model.bridged.network import net_of
 from momlint.prove.certificates.bridged import loops as steps
 from momlint.prove.certificates.bridged.loops import Unproved, check_proof
 from momlint.prove.certificates.bridged.making import prove

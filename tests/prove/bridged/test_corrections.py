@@ -279,8 +279,8 @@ def test_a_typo_in_the_blamed_binding_is_still_corrected() -> None:
 @pytest.mark.slow
 def test_every_match_of_a_misspelt_shared_filter_has_the_same_cause(monkeypatch: pytest.MonkeyPatch) -> None:
     # In a large estate, the first matches use up the steps that all searches for a cause share.
-    monkeypatch.setattr("momlint.rules.bridged.deliveries.obstacles._BASE_STEPS", 0)
-    monkeypatch.setattr("momlint.rules.bridged.deliveries.obstacles._STEPS_PER_ARC", 0)
+    monkeypatch.setattr("momlint.prove.bridged.deliveries.obstacles._BASE_STEPS", 0)
+    monkeypatch.setattr("momlint.prove.bridged.deliveries.obstacles._STEPS_PER_ARC", 0)
     Path("topology.yaml").write_text(estate_text("shops", 0.003, has_mistake=True))
     findings = undelivered()
     assert len(findings) == 6

@@ -8,8 +8,8 @@ import pytest
 
 from momlint.base.errors import TooLarge
 from momlint.checking.certificates import records
-from momlint.prove.bridged.deliveries.judge import check_requirements
 from momlint.prove.bridged.deliveries.paths import delivering_paths
+from momlint.prove.bridged.deliveries.requirements import check_requirements
 from momlint.prove.certificates.bridged.deliveries import PathChecker, check_deliveries
 from momlint.prove.certificates.bridged.loops import Unproved
 from momlint.prove.certificates.digests import digest

@@ -10,11 +10,11 @@ from momlint.base.access import Access
 from momlint.checking import Options, lint_bytes
 from momlint.checking.reading import open_bytes
 from momlint.findings import Draft
-from momlint.model.bridged.form import BridgedNetwork, net_of
+from momlint.model.bridged.network import BridgedNetwork, net_of
 from momlint.model.bridged.topic_class import TopicClass
 from momlint.prove.bridged.loops.search import Outcomes
-from momlint.prove.interface import Request
 from momlint.rules.analysers import analysers_of
+from momlint.rules.interface import Request
 from momlint.solvers.bridged.copies import PathCountAnswer, decide
 from tests.support.checking import lint_files
 from tests.support.paths import CHECKOUT
@@ -276,7 +276,7 @@ subscriptions: [{{at: b, filter: "{filter_}"}}]
 
 def test_classes_are_reused_when_the_visited_set_is_disabled(monkeypatch: pytest.MonkeyPatch) -> None:
     """Topic classes do not depend on the visited set."""
-    from momlint.prove.bridged.graph.classes import Classes
+    from momlint.prove.bridged.graph.topic_classes import Classes
 
     text = """
 momlint: 1
@@ -294,7 +294,7 @@ links: [{between: [a, b]}, {between: [b, c]}, {between: [c, a]}]
 
 def test_whole_topic_remapping_keeps_level_tokens() -> None:
     """This corresponds to Mosquitto's ``topic "" out 0 status site0/status``."""
-    from momlint.model.bridged.form import net_of
+    from momlint.model.bridged.network import net_of
     from tests.prove.bridged.engines import topology_of
 
     text = """
@@ -395,7 +395,7 @@ def test_the_search_stops_at_loops_that_create_too_many_classes(subscription: st
 
 @pytest.mark.slow
 def test_too_many_classes_at_one_broker_do_not_block_the_others(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("momlint.prove.bridged.graph.classes._CLASSES_PER_FINAL_ROUND", 0)
+    monkeypatch.setattr("momlint.prove.bridged.graph.topic_classes._CLASSES_PER_FINAL_ROUND", 0)
     # The links between a and b strip x and y in any order, which gives 2**n classes for n levels. The loop between d
     # and e is independent of them.
     report = lint_bytes(EXPLODING.encode(), "estate.yaml", Options(engine="graph"))

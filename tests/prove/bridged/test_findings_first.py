@@ -4,9 +4,9 @@ import pytest
 
 from momlint.base import clock
 from momlint.checking.advice import corrections, trials
-from momlint.prove.bridged.deliveries import judge
+from momlint.prove.bridged.deliveries import obstacles, requirements
 from momlint.rules.bridged import filters
-from momlint.rules.bridged.deliveries import keys, obstacles
+from momlint.rules.bridged.deliveries import doubtful_requirements
 from momlint.source.workspace import ReadTimeout
 from tests.checking.deployments import OPEN, TO_HUB, topology
 from tests.support.repositories import check, codes, run, write
@@ -123,7 +123,7 @@ def test_a_check_that_runs_out_of_time_keeps_its_findings(monkeypatch):
 
 @pytest.mark.slow
 def test_a_violated_requirement_is_reported_if_a_later_one_runs_out_of_time(monkeypatch):
-    run_check = judge._Check.run
+    run_check = requirements._Check.run
 
     def interrupted(requirement_check, *followers):
         if requirement_check._name == "other/#":
@@ -133,7 +133,7 @@ def test_a_violated_requirement_is_reported_if_a_later_one_runs_out_of_time(monk
     entries = ('"t/#": {publishers: ["e*"], subscribers: [hub]}', '"other/#": {publishers: ["m*"], subscribers: [hub]}')
     write(BLOCKED | topology(*entries))
     assert [finding.code for finding in check().findings] == ["MOM803"]
-    monkeypatch.setattr(judge._Check, "run", interrupted)
+    monkeypatch.setattr(requirements._Check, "run", interrupted)
     report = check()
     assert {finding.code: finding.file for finding in report.findings} == {
         "MOM803": "mid.conf",
@@ -144,7 +144,7 @@ def test_a_violated_requirement_is_reported_if_a_later_one_runs_out_of_time(monk
 
 def test_the_search_for_mistyped_keys_leaves_nothing_undecided(monkeypatch):
     write(BLOCKED | topology('"secret/#": {publishers: [edge], never: [hub]}'))
-    monkeypatch.setattr(keys, "mistyped_keys", slowed(keys.mistyped_keys))
+    monkeypatch.setattr(doubtful_requirements, "mistyped_keys", slowed(doubtful_requirements.mistyped_keys))
     assert check().verdict.status == "proved"
 
 

@@ -12,7 +12,7 @@ import pytest
 from momlint.answers.bridged.difference import Difference
 from momlint.answers.bridged.versions import comparable_nets
 from momlint.checking import Options, lint_bytes
-from momlint.model.bridged.form import net_of
+from momlint.model.bridged.network import net_of
 from momlint.tools.fixing.fixer import Fixer
 from tests.prove.bridged.brute import parsed, published, random_routes, random_topic
 from tests.prove.bridged.engines import topology_of

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from momlint.cli import main
-from momlint.model.bridged.form import BridgedNetwork, net_of
+from momlint.model.bridged.network import BridgedNetwork, net_of
 from momlint.model.network.topics import Covering, matches, normal
 from momlint.prove.bridged.deliveries.subscriptions import missing
 from momlint.prove.bridged.loops.causes import duplicates_of
@@ -85,7 +85,7 @@ def faults_of(outcomes: Outcomes) -> list[object]:
 def test_merged_classes_have_the_faults_of_all_combinations(
     generate: Callable[..., str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("momlint.rules.bridged.deliveries.obstacles.MAX_COPIES", 50)
+    monkeypatch.setattr("momlint.prove.bridged.deliveries.obstacles.MAX_COPIES", 50)
     rng, smaller, count = random.Random(36), 0, 10 * SCALE
     for text in (random_topology(rng, generate) for _ in range(count)):
         monkeypatch.setattr(BridgedNetwork, "floating_subscriptions", 0)

@@ -11,7 +11,7 @@ from momlint.base.errors import ReplayError
 from momlint.checking import Options, lint_bytes
 from momlint.findings import Finding
 from momlint.model.bridged.families import TopicFamily, broker_channels
-from momlint.model.bridged.form import net_of
+from momlint.model.bridged.network import net_of
 from momlint.prove.bridged.graph import copies
 from momlint.prove.bridged.loops.search import Outcomes
 from tests.prove.bridged.engines import topology_of

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 import momlint
-from momlint.model.bridged.form import net_of
+from momlint.model.bridged.network import net_of
 from momlint.model.bridged.requirements import requirements_of
 from momlint.prove.bridged.choices import certainty
 from momlint.prove.bridged.deliveries.lone_subscribers import lone_verdicts

@@ -6,7 +6,7 @@ import random
 
 import pytest
 
-from momlint.model.bridged.form import net_of
+from momlint.model.bridged.network import net_of
 from momlint.prove.bridged.loops.search import Outcomes
 from tests.prove.bridged.engines import single_points, topology_of
 from tests.support.budget import SCALE
@@ -38,7 +38,7 @@ def random_topology(rng: random.Random) -> str:
 @pytest.mark.parametrize("few", [0, 4])
 def test_shared_graphs_give_the_findings_of_separate_searches(few: int, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("momlint.prove.bridged.loops.search.REDUCE_FROM", 0)
-    monkeypatch.setattr("momlint.prove.bridged.graph.scope.FEW", few)
+    monkeypatch.setattr("momlint.prove.bridged.graph.forwarding.FEW", few)
     rng, count, shared = random.Random(few), 16 * SCALE, 0
     for text in (random_topology(rng) for _ in range(count)):
         net = net_of(topology_of(text))

@@ -7,9 +7,9 @@ from collections import Counter
 
 import pytest
 
-from momlint.model.bridged.form import BridgedNetwork, net_of
+from momlint.model.bridged.network import BridgedNetwork, net_of
 from momlint.model.bridged.scenarios import colours_of, rewired
-from momlint.prove.bridged.deliveries.judge import check_in_batches, check_requirements
+from momlint.prove.bridged.deliveries.requirements import check_in_batches, check_requirements
 from momlint.prove.bridged.failures import failover
 from momlint.prove.bridged.failures.survival import Survival
 from momlint.prove.bridged.loops.causes import duplicates_of

@@ -10,10 +10,10 @@ import yaml
 
 from momlint.checking import Options, lint_bytes
 from momlint.findings import Finding
-from momlint.model.bridged.form import net_of
+from momlint.model.bridged.network import net_of
 from momlint.model.bridged.subscriptions import Need
 from momlint.model.bridged.topic_sets import TopicSets
-from momlint.rules.bridged.deliveries.obstacles import repairs
+from momlint.prove.bridged.deliveries.obstacles import repairs
 from tests.prove.bridged.brute import published, random_overlay, random_topic
 from tests.prove.bridged.engines import topology_of
 from tests.support.budget import SCALE

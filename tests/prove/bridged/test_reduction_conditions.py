@@ -7,8 +7,8 @@ import pytest
 
 from momlint.findings.verdict import Trusted
 from momlint.model.bridged.filters import Language
-from momlint.model.bridged.form import net_of
 from momlint.model.bridged.leaves import may_pass_on
+from momlint.model.bridged.network import net_of
 from momlint.model.bridged.requirements import requirements_of
 from momlint.model.bridged.scenarios import Scenario
 from momlint.prove.bridged.failures import tolerated_failures

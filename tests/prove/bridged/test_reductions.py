@@ -9,12 +9,12 @@ from pathlib import Path
 
 import pytest
 
-from momlint.model.bridged.form import BridgedNetwork, net_of
+from momlint.model.bridged.network import BridgedNetwork, net_of
 from momlint.prove.bridged.deliveries.subscriptions import missing
 from momlint.prove.bridged.graph.arrivals import members_of
 from momlint.prove.bridged.loops.causes import duplicates_of
 from momlint.prove.bridged.loops.search import Outcomes
-from momlint.rules.bridged.loops.safety import TrafficIndex
+from momlint.rules.bridged.loops.link_edits import TrafficIndex
 from tests.prove.bridged.brute import GENERATORS, Found, parsed, published, random_filter, random_topic
 from tests.prove.bridged.duplicates import MAX_STATES, is_duplicated, receives
 from tests.prove.bridged.engines import in_normal_operation, single_points, topology_of
@@ -123,7 +123,7 @@ def test_every_reduction_is_exercised_and_matches_brute_force(
     block: int, generate: Callable[..., str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     # The causes of missing deliveries are not compared, and are slow to search in a loop.
-    monkeypatch.setattr("momlint.rules.bridged.deliveries.obstacles.MAX_COPIES", 50)
+    monkeypatch.setattr("momlint.prove.bridged.deliveries.obstacles.MAX_COPIES", 50)
     rng = random.Random(f"reductions {block}")
     applied: Counter[str] = Counter()
     compared = 0

@@ -10,7 +10,7 @@ import momlint
 from momlint.base.errors import ReplayError, TooLarge
 from momlint.model.bridged.scenarios import Moves
 from momlint.prove.bridged.confirm import CrossCheck, Engines, Queries
-from momlint.prove.bridged.deliveries.judge import DeliveryQuery, Judge, check_requirements
+from momlint.prove.bridged.deliveries.requirements import DeliveryQuery, Judge, check_requirements
 from momlint.prove.bridged.graph import arrivals, renaming_loops
 from momlint.prove.bridged.graph.arrivals import members_of
 from momlint.prove.bridged.loops import search

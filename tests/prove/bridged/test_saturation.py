@@ -9,11 +9,11 @@ import pytest
 import yaml
 
 from momlint.base.errors import TooLarge
-from momlint.model.bridged.form import net_of
+from momlint.model.bridged.network import net_of
 from momlint.model.bridged.requirements import requirements_of
-from momlint.prove.bridged.deliveries import judge
-from momlint.prove.bridged.deliveries.judge import check_requirements
-from momlint.prove.bridged.graph import classes
+from momlint.prove.bridged.deliveries import requirements
+from momlint.prove.bridged.deliveries.requirements import check_requirements
+from momlint.prove.bridged.graph import topic_classes
 from momlint.prove.bridged.graph.renaming_loops import Saturation
 from momlint.prove.bridged.loops.search import Outcomes
 from tests.prove.bridged.brute import GENERATORS, random_filter
@@ -89,7 +89,7 @@ def test_saturation_agrees_with_the_topic_classes(monkeypatch: pytest.MonkeyPatc
             continue
         expected = check_requirements(net)
         with monkeypatch.context() as patch:
-            patch.setattr(judge.Follower, "follow", give_up)
+            patch.setattr(requirements.Follower, "follow", give_up)
             verdict = check_requirements(net)
         for kind in ("undelivered", "too_far", "leaked"):
             assert getattr(verdict, kind) == getattr(expected, kind), seed
@@ -100,7 +100,7 @@ def test_saturation_agrees_with_the_topic_classes(monkeypatch: pytest.MonkeyPatc
 @pytest.mark.slow
 def test_stopping_at_loops_finds_the_same_kinds_of_loop(monkeypatch: pytest.MonkeyPatch) -> None:
     def give_up(*_: object) -> None:
-        raise classes.TooManyRounds
+        raise topic_classes.TooManyRounds
 
     def growing(outcomes: Outcomes) -> set[int]:
         outcomes.compute()
@@ -114,7 +114,7 @@ def test_stopping_at_loops_finds_the_same_kinds_of_loop(monkeypatch: pytest.Monk
             continue
         expected = growing(Outcomes(net, "graph"))
         with monkeypatch.context() as patch:
-            patch.setattr(classes.Classes, "_record_steps", give_up)
+            patch.setattr(topic_classes.Classes, "_record_steps", give_up)
             assert growing(Outcomes(net, "graph")) == expected, seed
         seen.add(bool(expected))
     assert seen == {False, True}

@@ -11,9 +11,9 @@ from momlint.model.bridged.leaves import Leaves
 from momlint.prove.bridged.confirm import CrossCheck
 from momlint.prove.bridged.failures import screening
 from momlint.prove.bridged.failures.single_failures import Outages, TreeBranches
+from momlint.prove.bridged.graph.arrival_orders import Orders
 from momlint.prove.bridged.graph.copies import CopyCounts
-from momlint.prove.bridged.graph.orders import Orders
-from momlint.prove.bridged.graph.scope import FilterIndex
+from momlint.prove.bridged.graph.forwarding import FilterIndex
 from momlint.prove.bridged.loops.shards import OriginProbe
 from momlint.prove.bridged.reductions import regions
 from momlint.prove.bridged.reductions.regions import Pruner

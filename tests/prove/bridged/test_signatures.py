@@ -17,11 +17,11 @@ import momlint
 from bench.topologies.bench_estates import estate_text
 from momlint.base.errors import TooLarge
 from momlint.checking import Options
-from momlint.model.bridged.form import net_of
+from momlint.model.bridged.network import net_of
 from momlint.model.bridged.requirements import requirements_of
 from momlint.model.bridged.scenarios import Scenario, colours_of, tolerated
-from momlint.prove.bridged.deliveries import judge
-from momlint.prove.bridged.deliveries.judge import check_requirements
+from momlint.prove.bridged.deliveries import requirements
+from momlint.prove.bridged.deliveries.requirements import check_requirements
 from momlint.prove.bridged.deliveries.violations import DeliveryVerdict
 from momlint.prove.bridged.failures.screening import SuspectCriteria
 from momlint.prove.bridged.failures.survival import Survival
@@ -227,15 +227,15 @@ def test_no_guarded_cycle_is_skipped_for_its_dedicated_limits() -> None:
 
 
 def test_an_undecided_requirement_leaves_the_others_decided(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    path, check = tmp_path / "topology.yaml", judge._Check.run
+    path, check = tmp_path / "topology.yaml", requirements._Check.run
     path.write_text(estate_text("shops", 0.003) + "  colours: {two: [hub-eu-1, hub-us-1]}\n")
 
-    def too_large_after_failures(self: judge._Check, follower: Follower, eager: Follower) -> None:
+    def too_large_after_failures(self: requirements._Check, follower: Follower, eager: Follower) -> None:
         if self._name == "prices.>" and not all(follower.net.outs):
             raise TooLarge
         check(self, follower, eager)
 
-    monkeypatch.setattr(judge._Check, "run", too_large_after_failures)
+    monkeypatch.setattr(requirements._Check, "run", too_large_after_failures)
     report = lint_files([str(path)], Options())
     assert [record.topic for record in report.proof.requirements if record.undecided] == ["prices.>"]
     assert {finding.code for finding in report.findings} == {"MOM901"}

@@ -8,8 +8,8 @@ from types import ModuleType
 
 import pytest
 
-from momlint.prove.bridged.graph.classes import Classes
 from momlint.prove.bridged.graph.copies import compute_outcome
+from momlint.prove.bridged.graph.topic_classes import Classes
 from momlint.rules.bridged import settings, stages
 from momlint.rules.bridged.analyser import BridgedAnalyser
 from momlint.rules.bridged.context import BridgedContext
@@ -25,12 +25,12 @@ _OTHERS = ("momlint.rules.bridged.specifications", "momlint.rules.bridged.stages
 _STAGES = (value for name, value in vars(stages).items() if name.startswith(("check_", "list_", "run_")))
 MODULES = sorted({*(stage.__module__ for stage in _STAGES), *_OTHERS})
 MAIN_PATH = (
-    "momlint.model.bridged.form",
-    "momlint.prove.bridged.graph.classes",
+    "momlint.model.bridged.network",
+    "momlint.prove.bridged.graph.topic_classes",
     "momlint.prove.bridged.graph.copies",
     "momlint.prove.bridged.loops.search",
     "momlint.prove.bridged.loops.shards",
-    "momlint.prove.bridged.deliveries.judge",
+    "momlint.prove.bridged.deliveries.requirements",
     "momlint.prove.bridged.confirm",
     "momlint.solvers.bridged.flow",
     "momlint.rules.bridged.loops.findings",

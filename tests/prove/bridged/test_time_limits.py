@@ -11,7 +11,7 @@ import pytest
 
 from bench.topologies.bench_estates import estate_text
 from momlint.base import clock
-from momlint.prove.bridged.deliveries import judge
+from momlint.prove.bridged.deliveries import requirements as judge
 from momlint.prove.bridged.failures import screening, survival
 from momlint.prove.bridged.failures.solver_goals import Goals
 from momlint.prove.bridged.failures.solver_graphs import Graphs

@@ -15,8 +15,8 @@ from momlint.model.topology import LoadedTopology, load_source
 from momlint.model.topology.membership import ClusterMembership
 from momlint.model.topology.resolved import Colour, Group, QueueSubscriber, Tolerate
 from momlint.model.topology.takeover import FailoverTargets
-from momlint.prove.interface import Outcome, Request
 from momlint.rules.bridged.analyser import BRIDGED
+from momlint.rules.interface import Outcome, Request
 from momlint.source import read_source
 
 _LINES = itertools.count(1)

@@ -8,12 +8,12 @@ from collections import Counter
 
 import pytest
 
-from momlint.model.bridged.form import net_of
+from momlint.model.bridged.network import net_of
 from momlint.model.facts.stores import majority
 from momlint.model.topology.resolved import Tolerate
 from momlint.prove.certificates.bridged.stores import proved_stores
-from momlint.prove.interface import Request
 from momlint.rules.bridged.analyser import check_only_requirements
+from momlint.rules.interface import Request
 from tests.prove.stores import oracle
 from tests.prove.stores.networks import TOPIC, Network, cluster, random_network, store, topic
 from tests.support.budget import seeds

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from momlint.model.bridged.form import net_of
+from momlint.model.bridged.network import net_of
 from momlint.model.facts.stores import Racks, StoreSetting
 from momlint.model.topology.resolved import Tolerate
 from momlint.prove.certificates.bridged.stores import proved_stores

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from momlint.model.bridged.form import BridgedNetwork, net_of
-from momlint.prove.bridged.graph.classes import Classes
+from momlint.model.bridged.network import BridgedNetwork, net_of
 from momlint.prove.bridged.graph.copies import compute_outcome
+from momlint.prove.bridged.graph.topic_classes import Classes
 from momlint.solvers.bridged.copies import decide
 from tests.prove.bridged.engines import by_graph, by_smt, holds
 from tests.readers.products.loading import load_files

@@ -13,7 +13,7 @@ from momlint.base.access import Access
 from momlint.checking import Options
 from momlint.checking.reading import open_bytes
 from momlint.findings import Severity
-from momlint.model.bridged.form import net_of
+from momlint.model.bridged.network import net_of
 from tests.readers.products.judging import copies
 from tests.support.budget import seeds
 from tests.support.checking import lint_files

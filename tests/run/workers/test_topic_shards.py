@@ -25,9 +25,9 @@ from momlint.checking.results import FileResult
 from momlint.model.bridged.scenarios import Scenario
 from momlint.prove.bridged.failures.survival import ViolationSearch
 from momlint.prove.bridged.graph.coverage import PublicationCoverage
-from momlint.prove.interface import FleetServices
 from momlint.prove.options import EngineChoice
 from momlint.rules.bridged.failures.scenarios import ScenarioPreview
+from momlint.rules.interface import FleetServices
 from momlint.run.workers import ShardLimits
 from momlint.run.workers.bridged_jobs import CheckTopics, ScreenFailures
 from momlint.run.workers.divided import SENT_ITEM, Parts

@@ -11,7 +11,7 @@ import pytest
 from bench.deployments.edge_fleets import write_fleet
 from momlint.answers.bridged import difference, walks
 from momlint.answers.bridged.versions import NamedNetwork
-from momlint.model.bridged.form import net_of
+from momlint.model.bridged.network import net_of
 from momlint.tools.fixing import trials
 from tests.prove.bridged.brute import published
 from tests.prove.bridged.engines import topology_of

@@ -16,7 +16,7 @@ from momlint.answers.bridged.versions import comparable_nets
 from momlint.answers.bridged.walks import travelling
 from momlint.base.errors import TooLarge
 from momlint.findings.change_records import TopicDescription
-from momlint.model.bridged.form import net_of
+from momlint.model.bridged.network import net_of
 from tests.prove.bridged.brute import GENERATORS, published, random_filter, random_topic
 from tests.prove.bridged.engines import topology_of
 from tests.reference.bridged_topics import SEPARATORS, matches

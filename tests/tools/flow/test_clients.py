@@ -13,7 +13,7 @@ from momlint.answers.bridged.message import TracedMessage
 from momlint.cli import topologies
 from momlint.findings import Position, Span
 from momlint.findings.change_records import ClientChange
-from momlint.model.bridged.form import net_of
+from momlint.model.bridged.network import net_of
 from momlint.model.facts.clients import ClientHop, ClientName, Filters
 from momlint.run.options import ReadingOptions
 from momlint.tools.diff.matching import RepositoryVersion, match

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 
 from momlint.answers.bridged.message import TracedMessage
-from momlint.model.bridged.form import BridgedNetwork
+from momlint.model.bridged.network import BridgedNetwork
 
 
 def traced(net: BridgedNetwork, origin: str, topic: str) -> Counter[tuple[str, str]] | None:

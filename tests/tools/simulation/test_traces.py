@@ -10,7 +10,7 @@ from _pytest.mark import ParameterSet
 
 from momlint.base.access import Access
 from momlint.checking.reading import open_bytes
-from momlint.prove.interface import Request
+from momlint.rules.interface import Request
 from momlint.rules.protocols.sites.explore import explore
 from momlint.rules.protocols.sites.queries import FailoverViolation
 from momlint.rules.protocols.sites.replay import replay

@@ -1,19 +1,19 @@
-"""Tries the proposals in order, and picks those that stand out.
+"""Searches for the edit of a topology file that removes a group of findings. Its line is their root cause.
 
-Tries the repair that a loop or a duplicate carries against the requirements that go beyond delivery.
+For example, every shop loses its messages when ``hub-a`` fails, because a link names ``hub-a`` and not ``"hub-*"``.
+`find_root_causes` takes these steps:
 
-The search for that repair keeps every delivery of normal operation. Only a whole check shows whether ``tolerate``,
-``durable``, a budget, a specification or a custom rule needs a link.
+1. `Symptoms` picks a few findings as *samples*, and ranks the entries by their distance from those paths and cuts.
+2. `proposals_for` lists small edits to the nearest entries, the most likely first.
+3. A `Replay` checks each edit only in the failures of the samples. That is cheap, and most edits end here.
+4. `EditChecks` checks the whole file for each edit that passes. Only this check decides anything.
+5. `cause_from` gives the findings that the edit removes one root cause.
 
-Plans the trials of an edit: first a replay in the failures of a few findings, and then a check of the whole file.
+A replay also shortens long ranges, so that it reads a few brokers in place of thousands. ``n: 001..700`` becomes
+``n: ["001", "002", "417"]`` if a sample names ``shop-417``.
 
-Most edits get only the replay, in which the long ranges of a large topology are cut to a few values. A replay only
-selects the edit for the check of the whole topology, and decides nothing.
-
-Shortens the ranges of a large estate, so that a trial reads a few brokers in place of thousands.
-
-``n: 001..700`` becomes ``n: ["001", "002", "417"]`` if a sample names ``shop-417``. The result only selects the edits
-that get a check of the whole estate.
+A loop or a duplicate already carries a repair, which keeps every delivery of normal operation. `Removal` checks it
+against the whole file, because ``tolerate``, ``durable``, a budget, a specification or a custom rule may need the link.
 """
 
 from __future__ import annotations
@@ -61,7 +61,7 @@ if TYPE_CHECKING:
     from momlint.checking.results import FileResult
     from momlint.model.opened import Opened
     from momlint.model.topology.resolved import Link
-    from momlint.prove.interface import FleetServices
+    from momlint.rules.interface import FleetServices
 
 
 #: The search looks for this many causes in one file.
@@ -200,7 +200,7 @@ class _Search:
         return repair
 
     def at_correction(self, finding: Finding, repairs: Sequence[Repaired]) -> Finding:
-        """Move an undelivered message to a misspelt word or to swapped ends, as `momlint.checking.advice.corrections` would."""
+        """Move an undelivered message to a misspelt word or to swapped ends, as `corrections` would."""
         corrections = []
         for proposal, after, _ in repairs:
             if (miss := proposal.correction) is not None and after is not None:

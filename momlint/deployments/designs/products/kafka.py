@@ -14,7 +14,7 @@ from momlint.deployments.designs.listed import DeployedLinks, without_shown, wit
 from momlint.deployments.designs.missing_stores import MissingStores
 from momlint.findings import Draft
 from momlint.findings.settings import Setting
-from momlint.model.bridged.form import net_of
+from momlint.model.bridged.network import net_of
 from momlint.model.bridged.requirements import requirements_of
 from momlint.model.facts import product_settings as facts
 from momlint.model.facts.queue_limits import ConfiguredLimit

@@ -23,13 +23,13 @@ from math import prod
 from typing import NamedTuple
 
 from momlint.base.errors import TooLarge
+from momlint.model.bridged.address_choices import Way, with_every_end
 from momlint.model.bridged.families import Channel, arrival_group, departure_group, may_follow, topic_channels
-from momlint.model.bridged.form import BridgedNetwork
-from momlint.model.bridged.picks import Way, with_every_end
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.topic_class import Junction, Move, Rewritten, StateGraph, Step
 from momlint.model.facts.choices import AddressChoice
+from momlint.prove.bridged.graph.arrival_orders import components
 from momlint.prove.bridged.graph.arrivals import members_of
-from momlint.prove.bridged.graph.orders import components
 from momlint.prove.exemptions import core_of
 
 #: A check that needs more ways is undecided.

@@ -30,11 +30,11 @@ from momlint.base.errors import TooLarge
 from momlint.base.phrasing import arrow, phrase
 from momlint.findings import Place
 from momlint.model.bridged.forks import Fork
-from momlint.model.bridged.form import Arc, BridgedNetwork, Time, arc_time, processing_time
+from momlint.model.bridged.network import Arc, BridgedNetwork, Time, arc_time, processing_time
 from momlint.model.bridged.topic_class import BrokerTopic, Group, Junction, Move, Path, StateGraph, Step, TopicClass
 from momlint.model.facts.choices import ChoiceCause
+from momlint.prove.bridged.graph.arrival_orders import Orders, groups_of, meets_race
 from momlint.prove.bridged.graph.arrivals import Arrivals, TimedCopy, bit_set, first_arrivals, members_of, timed_runs
-from momlint.prove.bridged.graph.orders import Orders, groups_of, meets_race
 
 #: The most combinations of picks for one topic class.
 _MAX_PICKS = 256

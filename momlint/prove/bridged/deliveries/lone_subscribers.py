@@ -12,11 +12,11 @@ from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 
-from momlint.model.bridged.form import BridgedNetwork, net_of
+from momlint.model.bridged.network import BridgedNetwork, net_of
 from momlint.model.bridged.requirements import Requirement, Subscriber
 from momlint.model.topology.resolved import Broker
 from momlint.prove.bridged.confirm import CrossCheck
-from momlint.prove.bridged.deliveries.judge import check_requirements
+from momlint.prove.bridged.deliveries.requirements import check_requirements
 from momlint.prove.bridged.deliveries.violations import DeliveryVerdict
 
 

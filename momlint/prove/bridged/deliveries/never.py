@@ -16,8 +16,8 @@ from typing import Final, NamedTuple
 
 from momlint.findings.verdict import Property, Trusted
 from momlint.model.bridged.filters import Tokens
-from momlint.model.bridged.form import Arc, BridgedNetwork
 from momlint.model.bridged.link_filters import ArcFilter
+from momlint.model.bridged.network import Arc, BridgedNetwork
 from momlint.model.bridged.requirements import Requirement, Subscriber
 from momlint.model.bridged.topic_class import Rewritten
 from momlint.model.bridged.topic_sets import TopicSets, whole

@@ -13,9 +13,9 @@ from itertools import chain, islice
 from typing import TypeAlias
 
 from momlint.base.errors import TooLarge
+from momlint.model.bridged.address_choices import with_every_end
 from momlint.model.bridged.clients import EndNodes
-from momlint.model.bridged.form import Arc, BridgedNetwork
-from momlint.model.bridged.picks import with_every_end
+from momlint.model.bridged.network import Arc, BridgedNetwork
 from momlint.model.bridged.requirements import Requirement, requirements_of
 from momlint.model.bridged.scenarios import MAX_FAILURES, Scenario, colours_of, is_tolerated, movable_brokers, tolerated
 from momlint.model.bridged.topic_class import BrokerTopic, Junction, Move

@@ -28,8 +28,8 @@ from momlint.base.errors import TooLarge
 from momlint.findings.routes import DetailedRoutes
 from momlint.findings.verdict import Property, Trusted
 from momlint.model.bridged.filters import Tokens
-from momlint.model.bridged.form import BridgedNetwork, Time, time_limit
 from momlint.model.bridged.leaves import Leaves
+from momlint.model.bridged.network import BridgedNetwork, Time, time_limit
 from momlint.model.bridged.requirements import Requirement, Subscriber
 from momlint.model.bridged.topic_class import BrokerTopic, Path, Rewritten, TopicClass
 from momlint.model.bridged.topic_sets import TopicSets, whole
@@ -53,9 +53,9 @@ from momlint.prove.bridged.deliveries.violations import (
     refused_reader,
     subset_of,
 )
+from momlint.prove.bridged.graph.arrival_orders import components, meets_deduplication
 from momlint.prove.bridged.graph.arrivals import Arrivals, Followed, LongPaths, bit_set, members_of, origins_at
 from momlint.prove.bridged.graph.copies import Copy
-from momlint.prove.bridged.graph.orders import components, meets_deduplication
 from momlint.solvers.bridged.flow import Border, is_covered
 
 #: Consecutive requirements often have the same thousands of publishers.

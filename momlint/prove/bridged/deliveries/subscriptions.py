@@ -2,7 +2,7 @@
 
 If any broker may publish any topic, a subscription requires messages from at least one of them. One topic that a
 neighbour forwards is then enough, so `LastHop` usually decides. Declared publications are requirements instead (see
-`momlint.prove.bridged.deliveries.judge`).
+`momlint.prove.bridged.deliveries.requirements`).
 
 A subscription also fails if it gets a message only under some choices at run time. At a fork, a broker gives each copy
 to only one of several links. A message is `diverted` if some of those choices lead it to a subscription and others do
@@ -20,20 +20,20 @@ from typing import NamedTuple
 from momlint.base.errors import ReplayError, TooLarge
 from momlint.findings.routes import DetailedRoutes
 from momlint.model.bridged.filters import Tokens, begins
-from momlint.model.bridged.form import BridgedNetwork
 from momlint.model.bridged.link_filters import ArcFilter, PrefixIndex, prefix_after, prefix_of
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.subscriptions import Need
 from momlint.model.bridged.topic_class import BrokerTopic, NarrowingSet, Rewritten, Step, TopicClass
 from momlint.model.bridged.topic_sets import Constrained, TopicSets, whole
 from momlint.prove.bridged.choices.certainty import Diversion, Guarantees, may_divert
 from momlint.prove.bridged.confirm import ArrivalClaim, CrossCheck
+from momlint.prove.bridged.deliveries.obstacles import DeliveryChange, RepairSearch
 from momlint.prove.bridged.graph.arrivals import Arrivals
-from momlint.prove.bridged.graph.classes import Classes
 from momlint.prove.bridged.graph.copies import ClassOutcome, compute_outcome
-from momlint.prove.bridged.graph.scope import FilterIndex
+from momlint.prove.bridged.graph.forwarding import FilterIndex
+from momlint.prove.bridged.graph.topic_classes import Classes
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.prove.bridged.loops.shards import AnalysedClass, ClassIndex
-from momlint.rules.bridged.deliveries.obstacles import DeliveryChange, RepairSearch
 
 #: The number of messages whose cause is searched for. The rest are reported at the subscription.
 MAX_CLASSES = 200

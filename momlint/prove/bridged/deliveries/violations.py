@@ -14,7 +14,7 @@ from momlint.base.phrasing import phrase
 from momlint.findings.routes import DetailedRoutes, RouteSet, Subset, TopicRoutes
 from momlint.model.bridged.clients import EndNode, EndToEnd, LinkFault, TopicRights
 from momlint.model.bridged.filters import Tokens
-from momlint.model.bridged.form import BridgedNetwork
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.requirements import Requirement, Subscriber, unchanged
 from momlint.model.bridged.topic_class import Path, Rewritten
 from momlint.model.bridged.topic_sets import Constrained, TopicSets, whole

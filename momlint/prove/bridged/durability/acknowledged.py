@@ -21,7 +21,7 @@ from typing import Final, NamedTuple
 
 from momlint.base.phrasing import joined
 from momlint.findings.settings import Acknowledgement
-from momlint.model.bridged.form import BridgedNetwork
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.requirements import Requirement
 from momlint.model.bridged.stores import ClusterStore, RequiredStores
 from momlint.model.bridged.topic_class import Step

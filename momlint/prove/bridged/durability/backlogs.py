@@ -15,7 +15,7 @@ from functools import cached_property
 from typing import NamedTuple
 
 from momlint.base.phrasing import phrase
-from momlint.model.bridged.form import Arc, BridgedNetwork
+from momlint.model.bridged.network import Arc, BridgedNetwork
 from momlint.model.bridged.requirements import Requirement, Subscriber
 from momlint.model.facts.amounts import seconds_of
 from momlint.model.facts.designed_stores import stored_subject

@@ -15,11 +15,11 @@ from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 from momlint.base.errors import TooLarge
 from momlint.base.search import reachable
+from momlint.model.bridged.address_choices import picked_ends, preferred
 from momlint.model.bridged.filters import Pattern
-from momlint.model.bridged.form import Arc, BridgedNetwork
 from momlint.model.bridged.leaves import may_pass_on
 from momlint.model.bridged.limits import most_findings
-from momlint.model.bridged.picks import picked_ends, preferred
+from momlint.model.bridged.network import Arc, BridgedNetwork
 from momlint.model.bridged.requirements import Requirement, requirements_of
 from momlint.model.bridged.scenarios import failover_targets_of, rewired
 from momlint.model.bridged.topic_class import Step, TopicClass
@@ -39,8 +39,8 @@ from momlint.prove.bridged.durability.outages import (
     safe_routes,
 )
 from momlint.prove.bridged.graph.arrivals import Arrivals, Followed, Follower, members_of, with_demand
-from momlint.prove.bridged.graph.classes import Classes
-from momlint.prove.bridged.graph.subscribers import repeated_example
+from momlint.prove.bridged.graph.duplicates import repeated_example
+from momlint.prove.bridged.graph.topic_classes import Classes
 
 if TYPE_CHECKING:
     from momlint.prove.bridged.durability.queues import Overflows

@@ -23,11 +23,11 @@ from typing import NamedTuple, TypeAlias
 
 from momlint.base.components import connected, strong_components
 from momlint.base.steps import add_steps
+from momlint.model.bridged.address_choices import preferred, with_every_end
 from momlint.model.bridged.filters import Pattern
-from momlint.model.bridged.form import Arc, BridgedNetwork
 from momlint.model.bridged.leaves import may_pass_on
 from momlint.model.bridged.link_filters import PrefixIndex, prefix_of
-from momlint.model.bridged.picks import preferred, with_every_end
+from momlint.model.bridged.network import Arc, BridgedNetwork
 from momlint.model.bridged.requirements import Requirement, requirements_of
 from momlint.model.bridged.scenarios import Scenario
 from momlint.model.bridged.topic_class import Group, Junction, Move
@@ -40,9 +40,9 @@ from momlint.model.topology.covering import TopicIndex, overlap
 from momlint.model.topology.nats_paths import common_subject, forwards_some
 from momlint.model.topology.resolved import Topic
 from momlint.prove.bridged.choices.addresses import TrafficEnds, Ways
+from momlint.prove.bridged.graph.arrival_orders import is_choice
 from momlint.prove.bridged.graph.arrivals import Arrivals, Follower, members_of, with_demand
-from momlint.prove.bridged.graph.orders import is_choice
-from momlint.prove.bridged.graph.scope import FilterIndex
+from momlint.prove.bridged.graph.forwarding import FilterIndex
 from momlint.prove.bridged.stores.streams import Stream, StreamLayout
 
 #: A connection, and the broker that sends on it.

@@ -18,7 +18,7 @@ from typing import Final, NamedTuple
 
 from momlint.base.phrasing import counted, phrase
 from momlint.findings import Place
-from momlint.model.bridged.form import BridgedNetwork
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.requirements import Requirement
 from momlint.model.bridged.stores import RequiredStores
 from momlint.model.facts.amounts import duration_text, per_second, seconds_of

@@ -26,10 +26,10 @@ from typing import NamedTuple, Protocol, TypeAlias
 
 from momlint.base.errors import TooLarge
 from momlint.base.phrasing import phrase
+from momlint.model.bridged.address_choices import with_every_end
 from momlint.model.bridged.clients import EndNodes
-from momlint.model.bridged.form import Arc, BridgedNetwork
 from momlint.model.bridged.limits import most_findings
-from momlint.model.bridged.picks import with_every_end
+from momlint.model.bridged.network import Arc, BridgedNetwork
 from momlint.model.bridged.requirements import Requirement, Subscriber, requirements_of
 from momlint.model.bridged.scenarios import Scenario, failover_targets_of, rewired
 from momlint.model.bridged.topic_class import BrokerTopic, Path, Rewritten, Step, TopicClass
@@ -40,9 +40,9 @@ from momlint.prove.bridged.choices.addresses import TrafficEnds, Ways
 from momlint.prove.bridged.choices.certainty import Certainty, Guarantees, graph_of, meets_fork
 from momlint.prove.bridged.confirm import ArrivalClaim, CrossCheck, OutageClaim
 from momlint.prove.bridged.durability.backlogs import backlog_of, moving_failover, standbys_of, with_standby
+from momlint.prove.bridged.graph.arrival_orders import Orders, meets_race
 from momlint.prove.bridged.graph.arrivals import Followed, Follower, members_of, with_demand
 from momlint.prove.bridged.graph.copies import MAX_STATES, Copy, Guards, sends
-from momlint.prove.bridged.graph.orders import Orders, meets_race
 from momlint.prove.bridged.stores.routes import RouteFinder
 from momlint.prove.conclusions import EntryState, Unchecked, Violated
 

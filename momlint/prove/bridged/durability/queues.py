@@ -25,8 +25,8 @@ from typing import TYPE_CHECKING, Final, Literal, NamedTuple, TypeAlias
 
 from momlint.base.errors import TooLarge
 from momlint.findings import Place
-from momlint.model.bridged.form import Arc, BridgedNetwork
 from momlint.model.bridged.limits import most_findings
+from momlint.model.bridged.network import Arc, BridgedNetwork
 from momlint.model.bridged.requirements import Requirement
 from momlint.model.bridged.stores import RequiredStores
 from momlint.model.bridged.topic_class import BrokerTopic, Junction, Move, Rewritten, Step
@@ -48,8 +48,8 @@ from momlint.model.topology.covering import overlap
 from momlint.prove.bridged.choices.certainty import graph_of, meets_fork
 from momlint.prove.bridged.durability.loads import Loads, LoadShare, Queue, addresses_of, stream_queue
 from momlint.prove.bridged.durability.outages import MAX_FINDINGS, OutageCheck, OutageSteps, is_certain
+from momlint.prove.bridged.graph.arrival_orders import Orders
 from momlint.prove.bridged.graph.arrivals import Arrivals, Followed, members_of
-from momlint.prove.bridged.graph.orders import Orders
 from momlint.prove.bridged.stores.routes import renamed_topics
 
 if TYPE_CHECKING:

@@ -16,8 +16,8 @@ from typing import NamedTuple, TypeAlias
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Place
-from momlint.model.bridged.form import Arc, BridgedNetwork
 from momlint.model.bridged.limits import most_findings
+from momlint.model.bridged.network import Arc, BridgedNetwork
 from momlint.model.bridged.requirements import Requirement, Subscriber
 from momlint.model.bridged.stores import RequiredStores
 from momlint.model.facts.durability import KEPT, Durability, LinkDurability, worst

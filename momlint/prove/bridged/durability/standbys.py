@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 from momlint.base.errors import TooLarge
 from momlint.base.phrasing import phrase
-from momlint.model.bridged.form import BridgedNetwork
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.requirements import Requirement, Subscriber
 from momlint.model.bridged.stores import RequiredStores
 from momlint.model.bridged.subscriptions import Need

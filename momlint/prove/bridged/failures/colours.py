@@ -20,6 +20,7 @@ from typing import Literal, NamedTuple, TypeAlias
 
 from momlint.base.phrasing import phrase
 from momlint.findings.verdict import Property, Trusted
+from momlint.model.bridged.known_faults import Faults
 from momlint.model.bridged.requirements import Requirement
 from momlint.model.bridged.scenarios import FailureUnit, Scenario
 from momlint.model.topology.resolved import Group, Tolerate
@@ -33,7 +34,6 @@ from momlint.prove.bridged.failures.service_levels import LevelSearch, only_deli
 from momlint.prove.bridged.failures.survival import ColourResult, Survival
 from momlint.prove.bridged.failures.tolerated_failures import screen_ahead
 from momlint.prove.bridged.graph.arrivals import bit_set, members_of
-from momlint.prove.bridged.graph.known_faults import Faults
 from momlint.prove.bridged.loops.search import Outcomes
 
 #: A base is checked by itself if at least this many colours have it.

@@ -23,8 +23,8 @@ from typing import Literal, NamedTuple, TypeAlias
 from momlint.base.components import strong_components
 from momlint.findings import Place
 from momlint.findings.verdict import ExemptionReason, ExemptRoute
-from momlint.model.bridged.form import BridgedNetwork
-from momlint.model.bridged.picks import Way
+from momlint.model.bridged.address_choices import Way
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.requirements import Binding, Requirement, Subscriber, requirements_of
 from momlint.model.bridged.scenarios import (
     Scenario,

@@ -16,14 +16,14 @@ from itertools import compress, islice
 
 from momlint.base.errors import TooLarge
 from momlint.findings.verdict import Trusted
+from momlint.model.bridged.address_choices import Way, picked_ends
 from momlint.model.bridged.families import broker_channels, cyclic_channels, topic_channels
-from momlint.model.bridged.form import Arc, BridgedNetwork
-from momlint.model.bridged.picks import Way, picked_ends
+from momlint.model.bridged.network import Arc, BridgedNetwork
 from momlint.model.bridged.requirements import Requirement
 from momlint.model.bridged.scenarios import MAX_FAILURES, FailureUnit, Scenario, rewired, tolerated
 from momlint.model.topology.resolved import Link
 from momlint.prove.bridged.choices.addresses import TrafficEnds
-from momlint.prove.bridged.deliveries.judge import check_requirements
+from momlint.prove.bridged.deliveries.requirements import check_requirements
 from momlint.prove.bridged.deliveries.violations import DeliveryVerdict
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.prove.bridged.reductions.regions import Pruner, Reduction

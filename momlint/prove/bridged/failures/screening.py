@@ -23,6 +23,7 @@ from typing import Literal, NamedTuple, Protocol, TypeAlias, TypeVar
 from momlint.base.clock import with_timer_paused
 from momlint.base.errors import TooLarge
 from momlint.findings.verdict import Property, Trusted
+from momlint.model.bridged.known_faults import Faults
 from momlint.model.bridged.limits import TIMED_OUT, RequirementLimits
 from momlint.model.bridged.link_filters import prefix_of
 from momlint.model.bridged.requirements import Requirement
@@ -31,7 +32,6 @@ from momlint.model.topology.takeover import ROLES
 from momlint.prove.bridged.deliveries.violations import DeliveryVerdict
 from momlint.prove.bridged.failures.solver_goals import Goals
 from momlint.prove.bridged.failures.solver_graphs import Graphs
-from momlint.prove.bridged.graph.known_faults import Faults
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.solvers.bridged.failures import ALWAYS, NEVER, Condition, FailureModel, Surroundings
 from momlint.solvers.bridged.tolerance import ToleranceQuery, merged

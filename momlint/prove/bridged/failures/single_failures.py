@@ -20,22 +20,22 @@ from typing import NamedTuple, TypeAlias
 from momlint.base.components import connected
 from momlint.base.errors import TooLarge
 from momlint.model.bridged.families import TopicFamily, broker_channels, families_of
-from momlint.model.bridged.form import BridgedNetwork
 from momlint.model.bridged.link_filters import PrefixIndex, prefix_after, prefix_of
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.requirements import Requirement, Subscriber
 from momlint.model.bridged.scenarios import MAX_FAILURES, Scenario, elements, may_fail, movable_brokers, split_nodes
 from momlint.model.bridged.topic_class import Group, Rewritten
 from momlint.model.topology.forbidden import NO_BROKERS
 from momlint.model.topology.resolved import Tolerate
-from momlint.prove.bridged.deliveries.judge import check_requirements
+from momlint.prove.bridged.deliveries.requirements import check_requirements
 from momlint.prove.bridged.deliveries.violations import DeliveryVerdict
 from momlint.prove.bridged.failures.exemptions import RequiredPublishers, ScenarioExemptions
 from momlint.prove.bridged.failures.solver_graphs import BoundedScope, Graphs
+from momlint.prove.bridged.graph.arrival_orders import meets_race
 from momlint.prove.bridged.graph.arrivals import bit_set, members_of
-from momlint.prove.bridged.graph.classes import Classes
 from momlint.prove.bridged.graph.copies import MAX_STATES, Guards, StateSearch
 from momlint.prove.bridged.graph.coverage import Deliveries, Expectation, PublicationCoverage
-from momlint.prove.bridged.graph.orders import meets_race
+from momlint.prove.bridged.graph.topic_classes import Classes
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.solvers.bridged.failures import FailureModel
 

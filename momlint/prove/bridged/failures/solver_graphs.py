@@ -20,21 +20,21 @@ from typing import Final, NamedTuple, TypeAlias
 from momlint.base.errors import TooLarge
 from momlint.model.bridged.families import Channel, families_of, is_tree_edge, topic_channels, without_pendant_meshes
 from momlint.model.bridged.filters import Pattern, Tokens
-from momlint.model.bridged.form import BridgedNetwork
 from momlint.model.bridged.link_filters import PrefixIndex, prefix_of
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.subscriptions import Need
 from momlint.model.bridged.topic_class import BrokerTopic, NarrowingSet, Rewritten, Step, TopicClass
 from momlint.model.bridged.topic_sets import Constrained, whole
-from momlint.prove.bridged.graph.classes import Classes
-from momlint.prove.bridged.graph.orders import meets_race
-from momlint.prove.bridged.graph.scope import FilterIndex
-from momlint.prove.bridged.graph.subscribers import (
+from momlint.prove.bridged.graph.arrival_orders import meets_race
+from momlint.prove.bridged.graph.duplicates import (
     reading_entries,
     refusing_entries,
     repeated_example,
     shared_names,
     subscribers_in,
 )
+from momlint.prove.bridged.graph.forwarding import FilterIndex
+from momlint.prove.bridged.graph.topic_classes import Classes
 from momlint.solvers.bridged.failures import ALWAYS, NEVER, Condition, FailureModel, negated
 from momlint.solvers.bridged.flow import Nodes, UnrolledHop, unroll_hops
 from momlint.solvers.bridged.tolerance import (

@@ -33,13 +33,13 @@ from typing import NamedTuple, TypeVar
 from momlint.base.errors import TooLarge
 from momlint.findings import Place
 from momlint.findings.verdict import Trusted
-from momlint.model.bridged.form import BridgedNetwork
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.requirements import Requirement, Subscriber
 from momlint.model.bridged.scenarios import Scenario, is_tolerated
 from momlint.model.bridged.subscriptions import Need
 from momlint.model.topology.resolved_clients import ClientEnd
 from momlint.prove.bridged.confirm import OF_REQUIREMENTS
-from momlint.prove.bridged.deliveries.judge import DeliveryQuery, Judge, check_in_batches, combined
+from momlint.prove.bridged.deliveries.requirements import DeliveryQuery, Judge, check_in_batches, combined
 from momlint.prove.bridged.deliveries.subscriptions import ExternalSources, UndeliveredMessage, missing
 from momlint.prove.bridged.deliveries.violations import DeliveryVerdict, Trip
 from momlint.prove.bridged.failures.exemptions import (

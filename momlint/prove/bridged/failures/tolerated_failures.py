@@ -21,6 +21,7 @@ from itertools import islice, takewhile
 from momlint.base.errors import ReplayError, TooLarge
 from momlint.base.phrasing import phrase
 from momlint.findings.verdict import Property, Trusted
+from momlint.model.bridged.known_faults import Faults
 from momlint.model.bridged.leaves import Numbering, TwinEdges
 from momlint.model.bridged.limits import TIMED_OUT
 from momlint.model.bridged.requirements import Requirement
@@ -45,7 +46,6 @@ from momlint.prove.bridged.failures.screening import (
 from momlint.prove.bridged.failures.solver_goals import Goals, ViolationGoal, Violations, violations_of
 from momlint.prove.bridged.failures.solver_graphs import Graphs
 from momlint.prove.bridged.failures.survival import Survival
-from momlint.prove.bridged.graph.known_faults import Faults
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.prove.bridged.reductions.regions import Pruner
 from momlint.prove.conclusions import ALL_ENTRIES, AllEntries

@@ -9,7 +9,7 @@ it. A `Follower` computes that for each class of a requirement, and finds the na
 ``c`` are ``deduplicated``, only that copy travels on, although it has used one more hop. `LongPaths` searches for an
 order of arrival in which each copy that a subscriber gets has too many hops.
 
-`momlint.prove.bridged.graph.orders` defines nodes and stations. A target is a numbered list of spots.
+`momlint.prove.bridged.graph.arrival_orders` defines nodes and stations. A target is a numbered list of spots.
 """
 
 from __future__ import annotations
@@ -25,15 +25,15 @@ from typing import NamedTuple, TypeAlias
 from momlint.base.errors import TooLarge
 from momlint.base.search import reachable
 from momlint.model.bridged.filters import Tokens, exactly
-from momlint.model.bridged.form import BridgedNetwork, Time, arc_time, processing_time
 from momlint.model.bridged.link_filters import PrefixIndex, prefix_of
+from momlint.model.bridged.network import BridgedNetwork, Time, arc_time, processing_time
 from momlint.model.bridged.requirements import Requirement, Subscriber, forbidden_brokers, may_read, unchanged
 from momlint.model.bridged.topic_class import BrokerTopic, Group, Junction, Move, Path, Rewritten, Step, TopicClass
 from momlint.model.topology.resolved_clients import ClientEnd
-from momlint.prove.bridged.graph.classes import Classes
+from momlint.prove.bridged.graph.arrival_orders import Orders, components, meets_race
 from momlint.prove.bridged.graph.copies import MAX_STATES, Guards, StateSearch
-from momlint.prove.bridged.graph.orders import Orders, components, meets_race
-from momlint.prove.bridged.graph.scope import FilterIndex
+from momlint.prove.bridged.graph.forwarding import FilterIndex
+from momlint.prove.bridged.graph.topic_classes import Classes
 
 #: This many publishers are all followed, without asking which of them forward a class.
 _FEW = 8

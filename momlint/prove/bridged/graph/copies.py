@@ -28,10 +28,10 @@ from typing import Literal, NamedTuple, TypeAlias
 from momlint.base.errors import TooLarge
 from momlint.base.steps import add_steps
 from momlint.model.bridged.filters import Tokens
-from momlint.model.bridged.form import NO_LINK, UNTRACKED_LINK, BridgedNetwork
+from momlint.model.bridged.network import NO_LINK, UNTRACKED_LINK, BridgedNetwork
 from momlint.model.bridged.subscriptions import Need
 from momlint.model.bridged.topic_class import BrokerTopic, Junction, Move, Path, Rewritten, StateGraph, Step, TopicClass
-from momlint.prove.bridged.graph.orders import (
+from momlint.prove.bridged.graph.arrival_orders import (
     Order,
     Orders,
     find_cycles,

@@ -20,14 +20,14 @@ from typing import NamedTuple, Protocol, TypeAlias, TypeVar
 from momlint.base.clock import with_timer_paused
 from momlint.base.progress import counting_in_step
 from momlint.model.bridged.filters import Pattern, Tokens, exactly, floating
-from momlint.model.bridged.form import BridgedNetwork
 from momlint.model.bridged.link_filters import PrefixIndex, overlap, prefix_of
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.subscriptions import Need
 from momlint.model.bridged.topic_class import Rewritten, TopicClass
 from momlint.model.bridged.topic_sets import Constrained, whole
 from momlint.prove.bridged.graph.arrivals import Arrivals, bit_set
-from momlint.prove.bridged.graph.classes import Classes
-from momlint.prove.bridged.graph.scope import FilterIndex
+from momlint.prove.bridged.graph.forwarding import FilterIndex
+from momlint.prove.bridged.graph.topic_classes import Classes
 
 #: The CPU seconds of a topic class, for the decision to use workers.
 _SECONDS_PER_CLASS = 0.0005

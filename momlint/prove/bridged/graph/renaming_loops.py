@@ -22,13 +22,13 @@ import numpy as np
 
 from momlint.base.errors import TooLarge
 from momlint.model.bridged.filters import Pattern, Tokens, begins, exactly
-from momlint.model.bridged.form import BridgedNetwork
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.requirements import Requirement, may_read, queue_filters, read_filters
 from momlint.model.bridged.topic_class import NarrowingSet, Path, Rewritten, Step, TopicClass
 from momlint.model.bridged.topic_sets import TopicSets, whole
-from momlint.prove.bridged.graph.classes import MatchProfiles
 from momlint.prove.bridged.graph.copies import MAX_STATES, Copy, Guards, sends
-from momlint.prove.bridged.graph.scope import FilterIndex
+from momlint.prove.bridged.graph.forwarding import FilterIndex
+from momlint.prove.bridged.graph.topic_classes import MatchProfiles
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray

@@ -16,17 +16,17 @@ from itertools import islice
 from typing import NamedTuple, TypeAlias
 
 from momlint.base.errors import TooLarge
+from momlint.model.bridged.address_choices import with_every_end
 from momlint.model.bridged.families import Channel, broker_channels, cyclic_channels, renames, topic_channels
 from momlint.model.bridged.filters import Tokens
-from momlint.model.bridged.form import BridgedNetwork
-from momlint.model.bridged.picks import with_every_end
+from momlint.model.bridged.known_faults import Faults
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.subscriptions import Need
 from momlint.model.bridged.topic_class import BrokerTopic, Rewritten, Step, TopicClass
 from momlint.prove.bridged.confirm import CrossCheck, Engines, Queries
-from momlint.prove.bridged.graph.classes import Classes
 from momlint.prove.bridged.graph.copies import ClassOutcome, Guards, compute_outcome
-from momlint.prove.bridged.graph.known_faults import Faults
-from momlint.prove.bridged.graph.subscribers import endless_entries, refused_examples, repeated_example
+from momlint.prove.bridged.graph.duplicates import endless_entries, refused_examples, repeated_example
+from momlint.prove.bridged.graph.topic_classes import Classes
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.prove.bridged.loops.shards import AnalysedClass
 from momlint.prove.bridged.reductions.regions import Reduction

@@ -46,15 +46,15 @@ from momlint.findings import Place, Span
 from momlint.findings.routes import TopicRoutes
 from momlint.findings.verdict import Trusted
 from momlint.model.bridged.filters import FEW_FLOATING, floating
-from momlint.model.bridged.form import BridgedNetwork
 from momlint.model.bridged.limits import RequirementLimits
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.subscriptions import Need
 from momlint.model.bridged.topic_class import Rewritten, TopicClass
 from momlint.prove.bridged.choices.addresses import Ways
 from momlint.prove.bridged.confirm import DEFAULT_RLIMIT, CrossCheck, Engines, Queries
-from momlint.prove.bridged.graph.classes import Classes
+from momlint.prove.bridged.graph.arrival_orders import meets_race
 from momlint.prove.bridged.graph.coverage import PublicationCoverage
-from momlint.prove.bridged.graph.orders import meets_race
+from momlint.prove.bridged.graph.topic_classes import Classes
 from momlint.prove.bridged.loops.shards import (
     AnalysedClass,
     Searcher,

@@ -36,18 +36,16 @@ from momlint.base.phrasing import phrase
 from momlint.base.progress import counting_in_step
 from momlint.model.bridged.families import TopicFamily, renames
 from momlint.model.bridged.filters import Tokens
-from momlint.model.bridged.form import BridgedNetwork
 from momlint.model.bridged.leaves import Leaves, Numbering
 from momlint.model.bridged.link_filters import PrefixIndex, prefix_of
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.subscriptions import Need
 from momlint.model.bridged.topic_class import BrokerTopic, Rewritten, TopicClass
 from momlint.model.bridged.topic_sets import TopicSets
 from momlint.prove.bridged.confirm import CrossCheck, Engines, Queries
-from momlint.prove.bridged.graph.classes import Classes, TooManyRounds
 from momlint.prove.bridged.graph.copies import MAX_STATES, ClassOutcome, Guards, RenamedCopies, compute_outcome
 from momlint.prove.bridged.graph.coverage import BlockSpread, CoverageSpread
-from momlint.prove.bridged.graph.scope import FilterIndex
-from momlint.prove.bridged.graph.subscribers import (
+from momlint.prove.bridged.graph.duplicates import (
     SUBSCRIBED,
     all_copies,
     endless_entries,
@@ -57,6 +55,8 @@ from momlint.prove.bridged.graph.subscribers import (
     subscribers_in,
     with_subscriber,
 )
+from momlint.prove.bridged.graph.forwarding import FilterIndex
+from momlint.prove.bridged.graph.topic_classes import Classes, TooManyRounds
 from momlint.prove.bridged.reductions.regions import SuspectRegion
 
 #: A region is probed if its number of origins times its number of channels exceeds this.

@@ -30,8 +30,8 @@ from momlint.model.bridged.families import (
     topic_channels,
     without_pendant_meshes,
 )
-from momlint.model.bridged.form import NO_LINK, BridgedNetwork
 from momlint.model.bridged.leaves import Leaves, Numbering, arc_traits, broker_traits, may_forward
+from momlint.model.bridged.network import NO_LINK, BridgedNetwork
 from momlint.model.bridged.scenarios import Scenario
 from momlint.model.bridged.topic_class import BrokerTopic, NarrowingSet, Rewritten, Step, TopicClass
 from momlint.prove.bridged.confirm import CrossCheck

@@ -16,8 +16,8 @@ from functools import cached_property, partial
 from itertools import islice, product
 
 from momlint.model.bridged.filters import Tokens
-from momlint.model.bridged.form import BridgedNetwork
 from momlint.model.bridged.link_filters import PrefixIndex, overlap, prefix_of
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.requirements import Requirement, forbidden_brokers
 from momlint.model.bridged.scenarios import Scenario
 from momlint.model.bridged.traits import failure_sets

@@ -30,11 +30,11 @@ from functools import cached_property, partial
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 from momlint.base.errors import TooLarge
+from momlint.model.bridged.address_choices import preferred
 from momlint.model.bridged.filters import Language, Pattern, Tokens, ends_within
-from momlint.model.bridged.form import Arc, BridgedNetwork, processing_time
 from momlint.model.bridged.leaves import Numbering, arc_traits, broker_traits, filter_traits
 from momlint.model.bridged.link_filters import ArcFilter, PrefixIndex, TopicIndex, is_subtree, overlap, prefix_of
-from momlint.model.bridged.picks import preferred
+from momlint.model.bridged.network import Arc, BridgedNetwork, processing_time
 from momlint.model.bridged.requirements import Binding, Requirement
 from momlint.model.bridged.scenarios import Scenario, failover_targets_of
 from momlint.model.bridged.topic_sets import TopicSets

@@ -19,8 +19,8 @@ from functools import cached_property
 from typing import NamedTuple
 
 from momlint.model.bridged.filters import Pattern, Tokens
-from momlint.model.bridged.form import Arc, BridgedNetwork
 from momlint.model.bridged.link_filters import PrefixIndex, prefix_of
+from momlint.model.bridged.network import Arc, BridgedNetwork
 from momlint.model.bridged.requirements import Binding, Requirement, Subscriber, TopicPart
 from momlint.model.bridged.subscriptions import Need
 from momlint.model.bridged.topic_class import BrokerTopic, Rewritten, TopicClass
@@ -28,7 +28,7 @@ from momlint.model.bridged.topic_sets import Constrained, Constraint, TopicSets
 from momlint.model.topology.resolved import Topic
 from momlint.model.topology.sharing import Sharing
 from momlint.prove.bridged.graph.arrivals import Followed, Follower, bit_set, members_of
-from momlint.prove.bridged.graph.classes import Classes
+from momlint.prove.bridged.graph.topic_classes import Classes
 
 
 class Allowed:

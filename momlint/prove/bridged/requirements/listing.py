@@ -20,8 +20,8 @@ from itertools import chain
 
 from momlint.base.errors import TooLarge
 from momlint.model.bridged.filters import Pattern, Tokens
-from momlint.model.bridged.form import BridgedNetwork
 from momlint.model.bridged.link_filters import PrefixIndex, prefix_of
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.requirements import Requirement, Subscriber, requirements_of
 from momlint.model.bridged.scenarios import split_nodes
 from momlint.model.bridged.subscriptions import Need

@@ -17,9 +17,9 @@ from typing import NamedTuple, TypeAlias
 from momlint.base.errors import ReplayError, TooLarge
 from momlint.base.phrasing import phrase
 from momlint.findings.verdict import Property, Trusted
-from momlint.model.bridged.form import Arc, net_of
+from momlint.model.bridged.address_choices import picked_topology
 from momlint.model.bridged.leaves import Leaves
-from momlint.model.bridged.picks import picked_topology
+from momlint.model.bridged.network import Arc, net_of
 from momlint.model.bridged.requirements import Requirement, Subscriber
 from momlint.model.bridged.scenarios import MAX_FAILURES, FailureUnit, Scenario, tolerated
 from momlint.model.bridged.stores import RequiredStores

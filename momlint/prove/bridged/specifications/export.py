@@ -26,7 +26,7 @@ from momlint.base.rendering import template
 from momlint.findings.masking import mask
 from momlint.model.bridged.filters import Tokens, exactly
 from momlint.model.bridged.forks import Fork
-from momlint.model.bridged.form import UNLIMITED_COUNTER, Arc, BridgedNetwork
+from momlint.model.bridged.network import UNLIMITED_COUNTER, Arc, BridgedNetwork
 from momlint.model.bridged.requirements import Requirement
 from momlint.model.bridged.scenarios import Scenario
 from momlint.model.bridged.subscriptions import Need
@@ -47,9 +47,9 @@ from momlint.model.formulas.syntax import (
 from momlint.model.formulas.vocabulary import NORMAL
 from momlint.prove.bridged.failures.exemptions import RequiredPublishers
 from momlint.prove.bridged.graph.arrivals import Followed, Follower, with_demand
-from momlint.prove.bridged.graph.classes import Classes
-from momlint.prove.bridged.graph.scope import FilterIndex
-from momlint.prove.bridged.graph.subscribers import is_duplicate
+from momlint.prove.bridged.graph.duplicates import is_duplicate
+from momlint.prove.bridged.graph.forwarding import FilterIndex
+from momlint.prove.bridged.graph.topic_classes import Classes
 from momlint.prove.bridged.requirements.listing import list_requirements
 from momlint.prove.bridged.specifications.paths import CopyStates, PathModel, SpecMessage, filters_in, from_source
 from momlint.solvers.smv_formulas import Constants, FormulaWriter, comment, constants

@@ -13,12 +13,12 @@ from collections import defaultdict
 from collections.abc import Hashable, Iterator, Sequence
 
 from momlint.model.bridged.filters import Tokens
-from momlint.model.bridged.form import BridgedNetwork
 from momlint.model.bridged.leaves import Leaves, arc_traits
 from momlint.model.bridged.link_filters import ArcFilter
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.scenarios import colours_of, elements
 from momlint.model.formulas.syntax import BrokerUp, Formula, VariableIn, atoms
-from momlint.prove.bridged.graph.scope import FilterIndex
+from momlint.prove.bridged.graph.forwarding import FilterIndex
 
 
 class StandIns(FilterIndex):

@@ -22,7 +22,7 @@ import numpy as np
 from momlint.base.errors import TooLarge
 from momlint.model.bridged.filters import Tokens, begins
 from momlint.model.bridged.forks import Fork
-from momlint.model.bridged.form import BridgedNetwork, net_of
+from momlint.model.bridged.network import BridgedNetwork, net_of
 from momlint.model.bridged.requirements import requirements_of
 from momlint.model.bridged.scenarios import Scenario, scenario_in
 from momlint.model.bridged.topic_class import Rewritten, Step, TopicClass
@@ -46,8 +46,8 @@ from momlint.model.formulas.syntax import (
 from momlint.model.formulas.systems import SpecError
 from momlint.model.formulas.vocabulary import names_of, with_normal_operation
 from momlint.prove.bridged.graph.arrivals import with_demand
-from momlint.prove.bridged.graph.classes import Classes, published_topics
 from momlint.prove.bridged.graph.copies import MAX_STATES, Copy, Guards, sends
+from momlint.prove.bridged.graph.topic_classes import Classes, published_topics
 from momlint.prove.bridged.specifications.fleets import StandIns
 from momlint.prove.temporal import refute_ltl
 

@@ -13,7 +13,7 @@ from typing import NamedTuple, TypeAlias
 
 from momlint.base.phrasing import phrase
 from momlint.findings.verdict import Property, Trusted
-from momlint.model.bridged.form import BridgedNetwork
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.requirements import Flow
 from momlint.model.bridged.scenarios import NO_MOVES, Moves, scenario_of
 from momlint.model.bridged.stores import ClusterStore

@@ -17,7 +17,7 @@ from typing import NamedTuple, TypeAlias
 
 from momlint.base.errors import TooLarge
 from momlint.base.phrasing import listed, phrase
-from momlint.model.bridged.form import BridgedNetwork
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.requirements import Requirement
 from momlint.model.bridged.scenarios import MAX_FAILURES, Scenario, scenario_of
 from momlint.model.bridged.stores import ClusterStore, RequiredStores

@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 from momlint.base.search import reachable
 from momlint.model.bridged.filters import Pattern, Tokens, exactly
-from momlint.model.bridged.form import BridgedNetwork
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.requirements import Flow, MirroredNames, Requirement, Subscriber
 from momlint.model.bridged.scenarios import Scenario
 from momlint.model.bridged.stores import ClusterStore, RequiredStores

@@ -22,7 +22,7 @@ from typing import NamedTuple, Protocol
 from momlint.base.clock import limited, with_timer_paused
 from momlint.base.errors import ReplayError, TooLarge
 from momlint.base.search import reachable
-from momlint.model.bridged.form import Arc, BridgedNetwork
+from momlint.model.bridged.network import Arc, BridgedNetwork
 from momlint.model.bridged.requirements import Flow, Requirement, Subscriber
 from momlint.model.bridged.scenarios import (
     MAX_FAILURES,

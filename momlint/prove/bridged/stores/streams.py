@@ -23,7 +23,7 @@ from itertools import chain, pairwise, product
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 from momlint.base.errors import TooLarge
-from momlint.model.bridged.form import BridgedNetwork
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.requirements import Requirement
 from momlint.model.bridged.scenarios import (
     MAX_FAILURES,

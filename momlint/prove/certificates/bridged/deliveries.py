@@ -17,11 +17,11 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from momlint.base.errors import TooLarge
+from momlint.model.bridged.address_choices import picks_of, with_every_end
 from momlint.model.bridged.clients import EndNodes
 from momlint.model.bridged.filters import Pattern, Tokens, exactly
 from momlint.model.bridged.forks import Fork
 from momlint.model.bridged.network import Arc, BridgedNetwork
-from momlint.model.bridged.address_choices import picks_of, with_every_end
 from momlint.model.bridged.requirements import Requirement, Subscriber, queue_filters, requirements_of, unchanged
 from momlint.prove.certificates.bridged.loops import ALL_TOPICS, PrefixedTopics, TopicAlgebra, Unproved
 

@@ -49,7 +49,7 @@ def check_mistyped_keys(context: BridgedContext, earlier: Conclusions) -> Conclu
     holding = [topic for topic in forbidding if not ledger.violates(topic.name, "MOM819")]
     if all(topic.name in context.outcomes.skipped_keys for topic in holding):
         return Conclusions()
-    from momlint.rules.bridged.deliveries.keys import mistyped_keys
+    from momlint.rules.bridged.deliveries.doubtful_requirements import mistyped_keys
 
     return context.finish(hints(lambda: mistyped_keys(context.outcomes.net, holding), context.seconds))
 

@@ -25,8 +25,8 @@ from typing import TypeAlias
 from momlint.base.phrasing import listed, phrase
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
 from momlint.model.bridged.filters import Tokens
-from momlint.model.bridged.form import BridgedNetwork
 from momlint.model.bridged.link_filters import PrefixIndex, prefix_of
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.requirements import Requirement, requirements_of
 from momlint.model.bridged.topic_class import Step
 from momlint.model.bridged.topic_sets import Constrained, TopicSets, whole
@@ -36,7 +36,7 @@ from momlint.model.topology.resolved import UNLISTED, Topic
 from momlint.prove.bridged.deliveries.never import StreamOpening, leaking_streams
 from momlint.prove.bridged.deliveries.violations import DeliveryVerdict, Lost, Trip
 from momlint.prove.bridged.graph.arrivals import bit_set, members_of
-from momlint.prove.bridged.graph.scope import FilterIndex
+from momlint.prove.bridged.graph.forwarding import FilterIndex
 from momlint.prove.conclusions import Violated
 from momlint.rules.bridged.wording import picked_addresses
 

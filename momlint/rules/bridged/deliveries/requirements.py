@@ -18,7 +18,7 @@ from momlint.base.spelling import WORD, is_slip
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
 from momlint.findings.routes import RouteSet, TopicRoutes
 from momlint.model.bridged.filters import Tokens, exactly
-from momlint.model.bridged.form import (
+from momlint.model.bridged.network import (
     Arc,
     BridgedNetwork,
     exact_time,
@@ -39,6 +39,7 @@ from momlint.model.topology.resolved import Topic
 from momlint.model.topology.resolved_clients import ClientEnd
 from momlint.model.topology.validation.nearest import did_you_mean
 from momlint.prove.bridged.choices.certainty import RouteTimes
+from momlint.prove.bridged.deliveries.obstacles import AlikeCauses, DeliveryChange, RepairSearch
 from momlint.prove.bridged.deliveries.paths import classes_on_all_paths, delivering_arcs, followed_classes
 from momlint.prove.bridged.deliveries.subscriptions import MAX_CLASSES, UndeliveredMessage
 from momlint.prove.bridged.deliveries.violations import DeliveryVerdict, Lost, Trip, refused_reader, routes_by_label
@@ -54,7 +55,6 @@ from momlint.rules.bridged.deliveries.never import (
     without_contradictions,
     witness_of,
 )
-from momlint.rules.bridged.deliveries.obstacles import AlikeCauses, DeliveryChange, RepairSearch
 from momlint.rules.bridged.deliveries.undelivered import unread_name
 from momlint.rules.bridged.wording import picked_addresses, within_limit
 from momlint.rules.failures import unmeasured_budgets

@@ -29,7 +29,7 @@ from momlint.base.phrasing import phrase
 from momlint.findings import Draft
 from momlint.findings.verdict import Limit
 from momlint.model.topology.written_entries import topic_label
-from momlint.prove.bridged.deliveries.judge import check_requirements, missing_in_some_way
+from momlint.prove.bridged.deliveries.requirements import check_requirements, missing_in_some_way
 from momlint.prove.bridged.deliveries.violations import DeliveryVerdict, Lost
 from momlint.prove.bridged.failures.survival import Survival
 from momlint.prove.bridged.loops.search import Outcomes
@@ -228,7 +228,7 @@ def _doubts(context: BridgedContext, reported: Sequence[Draft]) -> Iterator[Conc
 
 
 def _impossible_keys(context: BridgedContext) -> Iterator[Draft]:
-    from momlint.rules.bridged.deliveries.keys import impossible_keys
+    from momlint.rules.bridged.deliveries.doubtful_requirements import impossible_keys
 
     yield from impossible_keys(context.outcomes.net)
 
@@ -237,7 +237,7 @@ def required_clients_of(context: BridgedContext) -> Iterator[Conclusion]:
     """Yield what the proof assumes of the required clients, and the doubts that their settings raise."""
     from momlint.model.bridged.clients import ClientLinks
     from momlint.rules.bridged.deliveries.clients import required_clients, settled_by_clients
-    from momlint.rules.bridged.deliveries.keys import ClientDoubts
+    from momlint.rules.bridged.deliveries.doubtful_requirements import ClientDoubts
 
     links = ClientLinks(context.outcomes.net)
     doubts = ClientDoubts(context.outcomes.net, links)

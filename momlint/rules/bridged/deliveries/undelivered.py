@@ -24,8 +24,8 @@ from momlint.base.spelling import WORD, is_slip
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
 from momlint.findings.routes import BlockingLink, FilterRule, RoutePart, RouteSet
 from momlint.model.bridged.filters import Language, Tokens, exactly
-from momlint.model.bridged.form import BridgedNetwork
 from momlint.model.bridged.link_filters import prefix_of
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.requirements import Subscriber, unchanged
 from momlint.model.bridged.subscriptions import Need
 from momlint.model.bridged.topic_sets import Constrained, Constraint, TopicSets, whole
@@ -33,12 +33,12 @@ from momlint.model.facts.forwarding import takes_key
 from momlint.model.facts.syntaxes import Syntax
 from momlint.model.topology.covering import covers, is_filter, overlap
 from momlint.prove.bridged.deliveries.never import names_on_arrival
+from momlint.prove.bridged.deliveries.obstacles import DeliveryChange
 from momlint.prove.bridged.deliveries.subscriptions import UndeliveredMessage
 from momlint.prove.bridged.deliveries.violations import Lost
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.prove.bridged.loops.shards import AnalysedClass
 from momlint.rules.bridged.deliveries.never import with_forbidden_subscriber
-from momlint.rules.bridged.deliveries.obstacles import DeliveryChange
 from momlint.rules.bridged.wording import within_limit
 
 if TYPE_CHECKING:

@@ -27,8 +27,8 @@ from momlint.base.errors import TooLarge
 from momlint.base.phrasing import counted, listed, phrase
 from momlint.findings import Draft, Place
 from momlint.findings.verdict import AssumedDetail, Limit, Property
-from momlint.model.bridged.form import BridgedNetwork
 from momlint.model.bridged.limits import most_findings
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.facts.amounts import seconds_of
 from momlint.model.facts.queue_limits import QUEUE_RULES
 from momlint.model.topology.load import LoadedTopology

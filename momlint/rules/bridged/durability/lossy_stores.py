@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Affected, Draft, RelatedDraft
-from momlint.model.bridged.form import BridgedNetwork
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.requirements import Requirement
 from momlint.model.topology.membership import declared_members
 from momlint.prove.bridged.durability.lossy_stores import LossySetting, entries_without_stream

@@ -5,7 +5,7 @@ from __future__ import annotations
 from momlint.base.phrasing import phrase
 from momlint.findings import Affected, Draft, RelatedDraft, Witness
 from momlint.model.bridged.clients import EndNode, EndNodes
-from momlint.model.bridged.form import ids_on_path
+from momlint.model.bridged.network import ids_on_path
 from momlint.prove.bridged.deliveries.violations import route_sets
 from momlint.prove.bridged.durability.outages import LinkOutages, Risk
 

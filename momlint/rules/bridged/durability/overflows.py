@@ -14,8 +14,8 @@ from typing import NamedTuple
 
 from momlint.base.phrasing import counted, joined, phrase
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
-from momlint.model.bridged.form import BridgedNetwork, ids_on_path
-from momlint.model.bridged.picks import with_every_end
+from momlint.model.bridged.address_choices import with_every_end
+from momlint.model.bridged.network import BridgedNetwork, ids_on_path
 from momlint.model.facts.amounts import duration_text, rate_text
 from momlint.model.facts.queue_limits import LIMIT_KEYS, QUEUE_RULES, Amount, ConfiguredLimit, LimitKey, QueueLimits
 from momlint.model.facts.stores import Store

@@ -16,7 +16,7 @@ from momlint.base.phrasing import listed, phrase
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
 from momlint.findings.routes import RouteSet
 from momlint.model.bridged.filters import Tokens
-from momlint.model.bridged.form import Arc, BridgedNetwork
+from momlint.model.bridged.network import Arc, BridgedNetwork
 from momlint.model.bridged.topic_sets import TopicSets, whole
 from momlint.model.facts.selectors import LinkSelector
 from momlint.prove.bridged.durability.failover_backlogs import StrandedBacklog

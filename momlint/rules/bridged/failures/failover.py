@@ -17,8 +17,9 @@ from typing import NamedTuple
 
 from momlint.base.phrasing import joined, phrase
 from momlint.findings import Draft, Repair
-from momlint.model.bridged.form import Arc, BridgedNetwork
-from momlint.model.bridged.picks import picks_of
+from momlint.model.bridged.address_choices import picks_of
+from momlint.model.bridged.known_faults import Faults
+from momlint.model.bridged.network import Arc, BridgedNetwork
 from momlint.model.bridged.requirements import Requirement
 from momlint.model.bridged.scenarios import Scenario, rewired
 from momlint.model.facts.forwarding import kind_of
@@ -26,7 +27,6 @@ from momlint.model.topology.membership import declared_members
 from momlint.model.topology.resolved import Topology
 from momlint.prove.bridged.failures.exemptions import client_brokers
 from momlint.prove.bridged.failures.failover import FailoverSearch, leaking_moves, suspect_moves
-from momlint.prove.bridged.graph.known_faults import Faults
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.prove.bridged.reductions.regions import Pruner
 from momlint.prove.conclusions import Ledger

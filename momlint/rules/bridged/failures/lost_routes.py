@@ -17,7 +17,7 @@ from typing import TypeAlias
 
 from momlint.base.phrasing import fields_of, phrase, reason_of
 from momlint.findings import Affected, Draft, Witness
-from momlint.model.bridged.form import BridgedNetwork
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.requirements import Requirement, Subscriber
 from momlint.model.bridged.scenarios import (
     Scenario,

@@ -23,8 +23,9 @@ from momlint.base.errors import ReplayError, TooLarge
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft
 from momlint.findings.verdict import Property, Trusted
-from momlint.model.bridged.form import BridgedNetwork
+from momlint.model.bridged.known_faults import Faults
 from momlint.model.bridged.limits import TIMED_OUT, is_at_limit
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.scenarios import (
     MAX_FAILURES,
     FailureUnit,
@@ -52,7 +53,6 @@ from momlint.prove.bridged.failures.tolerated_failures import (
     only_exempts_leaf,
     record_tolerated,
 )
-from momlint.prove.bridged.graph.known_faults import Faults
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.prove.conclusions import ALL_ENTRIES, AllEntries, Ledger
 from momlint.rules.bridged.failures.failover import Failovers, standby_leaks

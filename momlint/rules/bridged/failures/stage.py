@@ -28,7 +28,7 @@ from typing import TYPE_CHECKING
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft
 from momlint.findings.verdict import Limit
-from momlint.model.bridged.form import BridgedNetwork
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.topology.membership import has_members_or_zones
 from momlint.model.topology.service_levels import has_service_levels
 from momlint.prove.bridged.deliveries.violations import DeliveryVerdict
@@ -40,7 +40,7 @@ from momlint.rules.conclusions import Conclusion, Conclusions
 from momlint.rules.failures import unlocated_relays
 
 if TYPE_CHECKING:
-    from momlint.model.bridged.form import Arc
+    from momlint.model.bridged.network import Arc
     from momlint.model.bridged.requirements import Requirement
     from momlint.model.topology.service_levels import ServiceLevel
     from momlint.prove.bridged.failures.service_levels import LevelSearch

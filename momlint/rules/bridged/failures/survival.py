@@ -13,7 +13,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
 from momlint.findings import Draft, RelatedDraft
-from momlint.model.bridged.form import ids_on_path
+from momlint.model.bridged.network import ids_on_path
 from momlint.model.bridged.scenarios import Scenario
 from momlint.prove.bridged.deliveries.violations import DeliveryVerdict
 from momlint.prove.bridged.failures.exemptions import Exempt, NoRouteLeft

@@ -22,9 +22,9 @@ from momlint.base.errors import TooLarge
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft
 from momlint.findings.verdict import Limit, Property, add_engine_use
-from momlint.model.bridged.form import BridgedNetwork
+from momlint.model.bridged.known_faults import Faults
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.prove.bridged.confirm import CrossCheck, Queries
-from momlint.prove.bridged.graph.known_faults import Faults
 from momlint.prove.bridged.loops.causes import suspect_links, with_any_topic
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.prove.conclusions import Ledger

@@ -23,14 +23,14 @@ from momlint.base.errors import TooLarge
 from momlint.base.phrasing import counted, joined, listed, reason_of
 from momlint.findings import Draft, Problem, RelatedDraft, Repair, RepairEdit, Severity
 from momlint.findings.catalogue import rule_name
-from momlint.model.bridged.form import BridgedNetwork
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.topic_class import Step, TopicClass
 from momlint.model.facts.forwarding import takes_key
 from momlint.prove.bridged.graph.copies import Guards
 from momlint.prove.bridged.loops.causes import Paths
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.prove.bridged.loops.shards import AnalysedClass
-from momlint.rules.bridged.loops.safety import LinkEdit, LinkEdits, Safety, limit_text
+from momlint.rules.bridged.loops.link_edits import LinkEdit, LinkEdits, Safety, limit_text
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology

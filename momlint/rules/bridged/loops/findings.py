@@ -31,15 +31,15 @@ from momlint.base.phrasing import arrow, counted, listed, phrase
 from momlint.findings import Draft, Place, RelatedDraft, Witness
 from momlint.findings.routes import DetailedRoutes, RouteSet, TopicRoutes
 from momlint.model.bridged.families import broker_channels, may_loop
-from momlint.model.bridged.form import Arc, BridgedNetwork
+from momlint.model.bridged.known_faults import Faults
+from momlint.model.bridged.network import Arc, BridgedNetwork
 from momlint.model.bridged.subscriptions import overlapping_filter
 from momlint.model.bridged.topic_class import Rewritten, Step, TopicClass
 from momlint.model.bridged.topic_sets import whole
 from momlint.model.bridged.topic_subsets import TopicSubset
 from momlint.model.facts.special_topics import DEFAULT_EXCHANGE, is_heartbeat
 from momlint.prove.bridged.graph.copies import Guards, RenamedCopies
-from momlint.prove.bridged.graph.known_faults import Faults
-from momlint.prove.bridged.graph.subscribers import endless_entries, reading_entries, refusing_entries
+from momlint.prove.bridged.graph.duplicates import endless_entries, reading_entries, refusing_entries
 from momlint.prove.bridged.loops.causes import (
     AnchorTrials,
     Duplicate,

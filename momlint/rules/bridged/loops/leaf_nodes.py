@@ -10,7 +10,7 @@ from momlint.base.components import DisjointSets
 from momlint.base.phrasing import listed, phrase
 from momlint.base.search import shortest_paths
 from momlint.findings import Draft, RelatedDraft
-from momlint.model.bridged.form import Arc, BridgedNetwork, net_of
+from momlint.model.bridged.network import Arc, BridgedNetwork, net_of
 from momlint.model.topology.load import LoadedTopology
 from momlint.model.topology.resolved import Topology
 

@@ -24,8 +24,8 @@ from typing import TYPE_CHECKING
 from momlint.base.phrasing import listed, phrase
 from momlint.findings import Draft, Span
 from momlint.findings.verdict import Limit
-from momlint.model.bridged.form import BridgedNetwork
-from momlint.prove.bridged.graph.known_faults import Faults
+from momlint.model.bridged.known_faults import Faults
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.prove.conclusions import Assumed
 from momlint.rules.bridged.context import BridgedContext, hints
 from momlint.rules.bridged.loops import findings

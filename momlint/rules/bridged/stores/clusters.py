@@ -13,7 +13,7 @@ from dataclasses import dataclass, field, replace
 from momlint.base.phrasing import counted, joined, listed, phrase, reworded
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
 from momlint.findings.verdict import AssumedDetail
-from momlint.model.bridged.form import BridgedNetwork
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.requirements import Flow
 from momlint.model.bridged.stores import ClusterStore, RequiredStores
 from momlint.model.facts.designed_stores import CLUSTERING, WITHOUT_ENTRY

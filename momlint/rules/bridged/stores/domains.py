@@ -12,7 +12,7 @@ from itertools import islice
 
 from momlint.base.phrasing import counted, listed, phrase
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
-from momlint.model.bridged.form import BridgedNetwork
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.scenarios import Scenario
 from momlint.model.bridged.stores import ClusterStore
 from momlint.model.facts.stores import Location, Store, replica_count

@@ -11,7 +11,7 @@ from dataclasses import replace
 
 from momlint.base.phrasing import counted, joined, phrase
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
-from momlint.model.bridged.form import BridgedNetwork
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.requirements import Requirement
 from momlint.model.bridged.scenarios import Scenario
 from momlint.model.bridged.streams import HeldStream, StreamRoutes

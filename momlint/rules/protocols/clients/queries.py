@@ -35,7 +35,7 @@ from momlint.rules.protocols.clients.model import (
 from momlint.rules.protocols.clients.replay import ClientReplay
 
 if TYPE_CHECKING:
-    from momlint.prove.interface import Request
+    from momlint.rules.interface import Request
     from momlint.rules.protocols.clients.certificate import Invariant
 
 

@@ -10,7 +10,7 @@ from momlint.findings import Draft, Place
 from momlint.model.formulas.syntax import FormulaError
 from momlint.model.topology.places import pubsub_places as places
 from momlint.model.topology.validation.nearest import did_you_mean
-from momlint.prove.interface import declared_twice
+from momlint.rules.interface import declared_twice
 from momlint.rules.protocols.clients.model import (
     ClientConstant,
     ClientProperty,

@@ -18,7 +18,7 @@ from momlint.findings import Draft, Place, Proof, ProvedStatement, RelatedDraft,
 from momlint.findings.catalogue import Check, rule_names
 from momlint.findings.verdict import Property, counted_engine_use
 from momlint.model.topology.validation.nearest import did_you_mean
-from momlint.prove.interface import Outcome, Request, verdicts
+from momlint.rules.interface import Outcome, Request, verdicts
 from momlint.rules.protocols.clients.model import All, ClientConstant, ClientProperty, Formula, Negation, atoms
 
 if TYPE_CHECKING:

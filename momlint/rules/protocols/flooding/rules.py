@@ -33,8 +33,8 @@ if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.resolved import Topology
     from momlint.model.topology.sections.simulation_model import SimulationEntry
-    from momlint.prove.interface import Request
     from momlint.prove.routed.recovery.colours import FailedElements
+    from momlint.rules.interface import Request
 
 
 CODE = "MOM410"

@@ -25,7 +25,7 @@ from momlint.findings import Draft, Place
 from momlint.model.topology.places import delivery_places
 from momlint.model.topology.service_levels import default_tolerate
 from momlint.model.topology.validation.nearest import did_you_mean
-from momlint.prove.interface import declared_twice
+from momlint.rules.interface import declared_twice
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology

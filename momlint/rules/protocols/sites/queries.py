@@ -38,7 +38,7 @@ from momlint.rules.protocols.sites.replay import ReplayedFailoverStep, replay
 from momlint.solvers.sessions import SolverLimits
 
 if TYPE_CHECKING:
-    from momlint.prove.interface import Request
+    from momlint.rules.interface import Request
 
 
 _HELP = {

@@ -35,7 +35,7 @@ from momlint.findings.catalogue import Check, rule_names
 from momlint.findings.verdict import Property, counted_engine_use
 from momlint.model.topology.places import delivery_places
 from momlint.model.topology.validation.nearest import did_you_mean
-from momlint.prove.interface import Outcome, Request, verdicts
+from momlint.rules.interface import Outcome, Request, verdicts
 from momlint.rules.protocols.sites.queries import drafts
 
 if TYPE_CHECKING:
@@ -78,7 +78,7 @@ find_state_lost_in_failover = partial(drafts, code="MOM826")
 
 
 class DeliveryAnalysis:
-    """The analysis (`momlint.prove.interface.Analysis`) of one tree of sites."""
+    """The analysis (`momlint.rules.interface.Analysis`) of one tree of sites."""
 
     def __init__(self, loaded: LoadedTopology, request: Request) -> None:
         from momlint.rules.protocols.sites.model import read, tree_of

@@ -13,7 +13,7 @@ from momlint.checking import Options, lint_bytes, merge
 from momlint.checking.certificates.records import find_paths
 from momlint.findings import Report
 from momlint.findings.verdict import State, Status
-from momlint.model.bridged.form import net_of
+from momlint.model.bridged.network import net_of
 from momlint.model.facts.clients import ClientHop, ClientName
 from momlint.model.topology.load import load_source
 from momlint.model.topology.resolution.resolve import Resolver

@@ -9,8 +9,8 @@ import pytest
 import momlint
 from momlint.findings import CheckedRequirement
 from momlint.model.topology.load import LoadedTopology
-from momlint.prove.interface import Analysis, Request
 from momlint.rules.bridged.analyser import BridgedAnalyser, check_only_requirements
+from momlint.rules.interface import Analysis, Request
 from tests.prove.bridged.requirements.comparison import record_differences
 from tests.prove.bridged.requirements.files import write
 from tests.prove.bridged.requirements.seeds import generated

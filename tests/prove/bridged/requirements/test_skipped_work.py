@@ -12,14 +12,14 @@ import pytest
 from bench.topologies.bench_estates import estate_text
 from momlint.checking import Options, report_on
 from momlint.checking.pipeline import open_input
-from momlint.model.bridged.form import net_of
+from momlint.model.bridged.network import net_of
+from momlint.prove.bridged.deliveries import obstacles
 from momlint.prove.bridged.failures import single_failures, survival
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.prove.bridged.reductions import topics
-from momlint.prove.interface import FleetServices
 from momlint.rules.bridged.analyser import check_only_requirements
-from momlint.rules.bridged.deliveries import obstacles
 from momlint.rules.bridged.filters import dead_filters
+from momlint.rules.interface import FleetServices
 from tests.prove.bridged.engines import in_normal_operation, single_points, topology_of
 from tests.prove.bridged.requirements.expected import Stage, code_of
 from tests.prove.bridged.requirements.files import files_of, write

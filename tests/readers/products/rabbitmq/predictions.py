@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections import Counter
 
-from momlint.model.bridged.form import net_of
+from momlint.model.bridged.network import net_of
 from momlint.model.network.export import topology_lines
-from momlint.prove.bridged.graph.classes import Classes
 from momlint.prove.bridged.graph.copies import compute_outcome
+from momlint.prove.bridged.graph.topic_classes import Classes
 from momlint.source.quoting import yaml_name
 from tests.readers.products.loading import join_brokers, load_files, read_files
 from tests.readers.products.rabbitmq.model import Clusters

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from momlint.prove.interface import Request
+from momlint.rules.interface import Request
 from momlint.rules.protocols.clients.model import ClientQuery
 from momlint.rules.protocols.clients.queries import ClientQueries, decide
 from tests.rules.protocols.clients.generator import model

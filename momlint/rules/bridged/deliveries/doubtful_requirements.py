@@ -23,7 +23,7 @@ from momlint.base.spelling import WORD, is_slip, most_alike
 from momlint.findings import Affected, Draft, RelatedDraft
 from momlint.model.bridged.clients import ClientLinks, NameUse, Naming
 from momlint.model.bridged.filters import Tokens
-from momlint.model.bridged.form import BridgedNetwork
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.requirements import Requirement
 from momlint.model.bridged.scenarios import Scenario, colours_of, tolerated
 from momlint.model.bridged.stores import RequiredStores
@@ -35,8 +35,8 @@ from momlint.model.topology.covering import is_impossible
 from momlint.model.topology.resolved import LinkFilter, Topic
 from momlint.model.topology.resolved_clients import ClientEnd
 from momlint.model.topology.validation.nearest import did_you_mean
-from momlint.prove.bridged.deliveries.judge import check_requirements
 from momlint.prove.bridged.deliveries.never import names_on_arrival
+from momlint.prove.bridged.deliveries.requirements import check_requirements
 
 #: The limits on the searches for all respelt keys, and on the sum of the arcs that these searches read.
 _MAX_SEARCHES: Final = 200

@@ -27,7 +27,7 @@ from momlint.base.components import strong_components
 from momlint.base.errors import TooLarge
 from momlint.model.bridged.families import arrival_group, departure_group
 from momlint.model.bridged.forks import ChoiceGroup
-from momlint.model.bridged.form import BridgedNetwork
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.topic_class import (
     BrokerTopic,
     Group,

@@ -46,10 +46,10 @@ from momlint.base.errors import ReplayError, TooLarge
 from momlint.base.progress import counting_in_step
 from momlint.findings import Place
 from momlint.findings.routes import DetailedRoutes
+from momlint.model.bridged.address_choices import Way
 from momlint.model.bridged.clients import EndNodes, EndToEnd
-from momlint.model.bridged.form import BridgedNetwork, Time, path_time
 from momlint.model.bridged.limits import TIMED_OUT, RequirementLimits
-from momlint.model.bridged.picks import Way
+from momlint.model.bridged.network import BridgedNetwork, Time, path_time
 from momlint.model.bridged.requirements import Requirement, requirements_of
 from momlint.model.bridged.scenarios import NO_MOVES, Moves, Scenario
 from momlint.prove.bridged.choices.addresses import TrafficEnds, Ways

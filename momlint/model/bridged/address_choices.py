@@ -12,7 +12,7 @@ from itertools import product
 from typing import NamedTuple, TypeAlias
 
 from momlint.model.bridged.families import may_follow
-from momlint.model.bridged.form import Arc, BridgedNetwork
+from momlint.model.bridged.network import Arc, BridgedNetwork
 from momlint.model.facts.choices import AddressChoice
 from momlint.model.topology.resolved import Link, Topology
 

@@ -25,16 +25,16 @@ from momlint.base.phrasing import listed
 from momlint.base.steps import add_steps
 from momlint.findings import RepairEdit
 from momlint.model.bridged.families import Channel, TopicFamily
-from momlint.model.bridged.form import BridgedNetwork, net_of
+from momlint.model.bridged.network import BridgedNetwork, net_of
 from momlint.model.bridged.scenarios import Scenario, colours_of, tolerated
 from momlint.model.bridged.topic_class import BrokerTopic, Rewritten, TopicClass
 from momlint.model.bridged.topic_sets import Constrained, TopicSets, whole
 from momlint.model.facts.link_traits import QUEUES, REMOVABLE_PARTS, STANDBY, RemovableParts
 from momlint.model.failures import has_budget
 from momlint.prove.bridged.choices.certainty import uncertain_spots
-from momlint.prove.bridged.graph.classes import Classes
 from momlint.prove.bridged.graph.copies import ClassOutcome, Copy, Guards, compute_outcome, sends
-from momlint.prove.bridged.graph.scope import FilterIndex
+from momlint.prove.bridged.graph.forwarding import FilterIndex
+from momlint.prove.bridged.graph.topic_classes import Classes
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.prove.bridged.reductions.regions import publishers
 

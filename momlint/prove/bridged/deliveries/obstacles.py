@@ -16,23 +16,19 @@ from collections import defaultdict
 from collections.abc import Hashable, Iterator, Sequence
 from contextlib import suppress
 from functools import cached_property
-from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
+from typing import Literal, NamedTuple, TypeAlias
 
 from momlint.base.clock import with_timer_paused
 from momlint.base.errors import TooLarge
 from momlint.base.steps import add_steps
 from momlint.findings import Place
 from momlint.model.bridged.filters import Pattern, Tokens
-from momlint.model.bridged.form import NO_LINK, Arc, BridgedNetwork
 from momlint.model.bridged.leaves import Numbering, arc_traits, broker_traits, filter_traits
 from momlint.model.bridged.link_filters import ArcFilter, ends_allow_list
+from momlint.model.bridged.network import NO_LINK, Arc, BridgedNetwork
 from momlint.model.bridged.subscriptions import Need, by_broker
 from momlint.model.bridged.topic_sets import Constraint, TopicSets, whole
 from momlint.model.facts.selectors import LinkSelector
-
-if TYPE_CHECKING:
-    pass
-
 
 #: With more distinct filters in the core, a shape may cost more than a search.
 _MAX_FILTERS = 500

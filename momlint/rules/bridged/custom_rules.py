@@ -28,8 +28,9 @@ from momlint.base.rule_files import traits_of
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Severity, Witness
 from momlint.findings.routes import RoutePart
 from momlint.model.bridged.filters import Tokens, begins
-from momlint.model.bridged.form import BridgedNetwork, net_of
+from momlint.model.bridged.known_faults import Faults
 from momlint.model.bridged.link_filters import PrefixIndex, prefix_of
+from momlint.model.bridged.network import BridgedNetwork, net_of
 from momlint.model.bridged.requirements import Requirement, Subscriber
 from momlint.model.bridged.scenarios import MAX_FAILURES, Scenario, colours_of
 from momlint.model.bridged.subscriptions import Need, overlapping_filter
@@ -47,7 +48,6 @@ from momlint.prove.bridged.failures.service_levels import ends_of, only_deliveri
 from momlint.prove.bridged.failures.solver_goals import violations_of
 from momlint.prove.bridged.failures.survival import Survival
 from momlint.prove.bridged.failures.tolerated_failures import Suspects, TwinFailures
-from momlint.prove.bridged.graph.known_faults import Faults
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.prove.bridged.requirements.derived import Ends
 from momlint.prove.bridged.requirements.listing import RequirementList

@@ -29,8 +29,8 @@ from typing import NamedTuple, TypeAlias
 from momlint.base.errors import TooLarge
 from momlint.base.steps import add_steps
 from momlint.model.bridged.filters import Pattern, Tokens, begins, exactly
-from momlint.model.bridged.form import BridgedNetwork
 from momlint.model.bridged.link_filters import ArcFilter, is_subtree, overlap, prefix_of
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.subscriptions import FEW_NEEDS, Need
 from momlint.model.bridged.topic_class import (
     BrokerTopic,
@@ -43,7 +43,7 @@ from momlint.model.bridged.topic_class import (
 )
 from momlint.model.bridged.topic_sets import Constrained, Constraint, TopicSets, whole
 from momlint.prove.bridged.graph.copies import MAX_STATES, Copy, Guards, sends
-from momlint.prove.bridged.graph.scope import FilterIndex, SubscriptionCounter, keep_demanded
+from momlint.prove.bridged.graph.forwarding import FilterIndex, SubscriptionCounter, keep_demanded
 
 #: The maximum number of topic classes for one origin broker, in addition to three per filter and subscription.
 MAX_CLASSES = 20_000

@@ -17,8 +17,8 @@ from typing import Protocol, Self
 from momlint.base.errors import TooLarge
 from momlint.model.bridged.families import Channel, may_follow
 from momlint.model.bridged.filters import Pattern, Tokens
-from momlint.model.bridged.form import BridgedNetwork
 from momlint.model.bridged.link_filters import ArcFilter, PrefixIndex, overlap, prefix_of
+from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.subscriptions import Need
 from momlint.model.bridged.topic_class import BrokerTopic, Rewritten, Step, TopicClass
 from momlint.model.bridged.topic_sets import TopicSets

@@ -16,13 +16,13 @@ from typing import NamedTuple
 
 from momlint.model.bridged.families import TopicFamily
 from momlint.model.bridged.filters import Pattern, Tokens
-from momlint.model.bridged.form import Arc, BridgedNetwork
 from momlint.model.bridged.link_filters import ArcFilter, overlap, prefix_after, prefix_of
+from momlint.model.bridged.network import Arc, BridgedNetwork
 from momlint.model.bridged.subscriptions import Need
 from momlint.model.bridged.topic_class import Path, Rewritten, Step, TopicClass
 from momlint.model.bridged.topic_sets import Constrained, Constraint, TopicSets, whole
-from momlint.prove.bridged.graph.classes import Classes
 from momlint.prove.bridged.graph.copies import ClassOutcome, RenamedCopies
+from momlint.prove.bridged.graph.topic_classes import Classes
 
 #: The name under which `with_subscriber` gives a subscriber its copies. No topic has it.
 SUBSCRIBED = Rewritten.fixed(("\0subscribed",))
