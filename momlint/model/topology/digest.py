@@ -6,6 +6,7 @@ comments, layout, quotes, line ends or order of keys, and in every release.
 
 from __future__ import annotations
 
+import codecs
 import hashlib
 import json
 import os
@@ -16,7 +17,7 @@ from momlint.model.topology.files import directory, join
 from momlint.model.topology.load import LoadedTopology, Loader, read_without_tables
 from momlint.model.topology.named_files import files_of_table
 from momlint.model.topology.short_forms.detecting import entries_with_tables
-from momlint.source.decoding import as_utf8
+from momlint.source.decoding import decode
 from momlint.source.yaml_nodes import MappingNode, Node, ScalarNode
 
 #: These keys only steer `check`, and change no written file.
@@ -32,9 +33,19 @@ def digest_of_design(loaded: LoadedTopology) -> str:
     for file in _table_files(loader):
         data = loader.loaded.access.read(file)
         if not file.lower().endswith(".parquet"):
-            data = b"\n".join(filter(None, as_utf8(data).removeprefix(b"\xef\xbb\xbf").splitlines()))
+            data = _normalised_csv(data)
         digest.update(hashlib.sha256(data).digest())
     return digest.hexdigest()
+
+
+def _normalised_csv(data: bytes) -> bytes:
+    """Return a CSV file without empty lines, a byte order mark or the style of its line endings.
+
+    Written folders and project names store the digest, so this result must not change. It therefore differs from
+    `as_utf8`, which also converts UTF-16 that starts without a zero byte.
+    """
+    data = decode(data)[0].text.encode() if b"\0" in data[:4] else data.removeprefix(codecs.BOM_UTF8)
+    return b"\n".join(filter(None, data.removeprefix(codecs.BOM_UTF8).splitlines()))
 
 
 def _values(node: Node, skipped: frozenset[str] = frozenset()) -> object:
