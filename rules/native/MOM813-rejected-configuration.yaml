@@ -34,13 +34,13 @@ reported_by:
   - readers/products/rabbitmq/objects/refusals.py
   - readers/products/rabbitmq/objects/settings.py
   - readers/products/rabbitmq/objects/store.py
+  - readers/products/rabbitmq/reading/connections.py
   - readers/products/rabbitmq/reading/definitions.py
   - readers/products/rabbitmq/reading/shovels.py
-  - readers/products/rabbitmq/reading/uris.py
   - readers/products/rabbitmq/syntax/patterns.py
   - readers/products/settings.py
   - readers/products/text.py
-  - readers/products/xml_values.py
+  - readers/products/xml_syntax.py
 traits:
   leaves_input_unread: true
   is_syntax_error: true

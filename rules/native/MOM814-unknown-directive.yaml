@@ -8,7 +8,7 @@ reported_by:
   - readers/products/kafka/mirrors/reader.py
   - readers/products/rabbitmq/objects/settings.py
   - readers/products/settings.py
-  - readers/products/xml_values.py
+  - readers/products/xml_syntax.py
 traits:
   leaves_setting_unread: true
   may_name_unknown_key: true

@@ -8,7 +8,7 @@ reported_by:
   - readers/checks/find_unreachable_ports.py
   - readers/checks/hops/starting.py
   - readers/formats/kubernetes/admission/brokers.py
-  - readers/products/rabbitmq/clustering/forming.py
+  - readers/products/rabbitmq/clustering/clusters.py
 traits:
   may_repeat_broken_connection: true
 verdict:

@@ -16,8 +16,15 @@ from momlint.model.network.locations import TOP, At
 from momlint.readers.formats.containers import Container, commands_of, is_harmless, program_of
 from momlint.readers.formats.filesystem import Mount
 from momlint.readers.products.builder import BrokerBuilder
-from momlint.readers.products.config_loading import config_mount, is_predictable, loaded_config, unloaded_config
-from momlint.readers.products.container_files import StockImage, file_prerequisite, has_path
+from momlint.readers.products.container_files import (
+    StockImage,
+    config_mount,
+    file_prerequisite,
+    has_path,
+    is_predictable,
+    loaded_config,
+    unloaded_config,
+)
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.distributions import DISTRIBUTIONS
 from momlint.readers.products.product import Product

@@ -38,7 +38,7 @@ from momlint.readers.products.activemq.model import (
 from momlint.readers.products.activemq.stores import shared_stores
 from momlint.readers.products.activemq.topic_links import ALSO_QUEUES
 from momlint.readers.products.linker import Linker
-from momlint.readers.products.xml_values import DECLARE_LINKS
+from momlint.readers.products.xml_syntax import DECLARE_LINKS
 from momlint.source.placeholders import unknown_names
 
 _WORD: Final = r"[^.,?*>#\s]+"

@@ -7,8 +7,7 @@ from momlint.readers.products.activemq.model import ActiveMqSettings
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.container_files import may_change_files
 from momlint.readers.products.context import ReaderContext
-from momlint.readers.products.xml_syntax import XmlElement
-from momlint.readers.products.xml_values import XmlConfig
+from momlint.readers.products.xml_syntax import XmlConfig, XmlElement
 
 
 class ActiveMqConfig(XmlConfig):

@@ -48,7 +48,7 @@ from momlint.readers.products.activemq.virtual_destinations import check_forward
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.discovery import Discovery
 from momlint.readers.products.linker import Linker
-from momlint.readers.products.xml_values import DECLARE_LINKS
+from momlint.readers.products.xml_syntax import DECLARE_LINKS
 from momlint.source.gaps import Effect, is_unread
 
 #: The number of destination names of each kind that are tried.

@@ -31,8 +31,7 @@ from momlint.readers.products.activemq.uris import group_of, scheme_of
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.properties_syntax import property_values
-from momlint.readers.products.xml_syntax import XmlElement
-from momlint.readers.products.xml_values import XmlConfig
+from momlint.readers.products.xml_syntax import XmlConfig, XmlElement
 from momlint.source.files import File
 from momlint.source.placeholders import unknown_names
 

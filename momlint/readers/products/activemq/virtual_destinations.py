@@ -32,7 +32,7 @@ from momlint.readers.products.activemq.model import (
     settings_of,
 )
 from momlint.readers.products.linker import Linker
-from momlint.readers.products.xml_values import DECLARE_LINKS
+from momlint.readers.products.xml_syntax import DECLARE_LINKS
 
 #: The largest numbers of copies that are followed in one deployment, and of hops and forwards for one copy.
 MAX_COPIES, _MAX_DEPTH = 100_000, 60

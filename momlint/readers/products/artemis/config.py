@@ -24,8 +24,7 @@ from momlint.readers.products.container_files import may_change_files
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.refused_links import report_missing
 from momlint.readers.products.support import support_of
-from momlint.readers.products.xml_syntax import XmlElement
-from momlint.readers.products.xml_values import XmlConfig
+from momlint.readers.products.xml_syntax import XmlConfig, XmlElement
 from momlint.source.gaps import Effect
 from momlint.source.placeholders import unknown_names
 

@@ -32,7 +32,7 @@ from momlint.readers.products.artemis.model import (
     server_of,
 )
 from momlint.readers.products.builder import BrokerBuilder
-from momlint.readers.products.xml_values import DECLARE_LINKS
+from momlint.readers.products.xml_syntax import DECLARE_LINKS
 from momlint.source.gaps import is_unread
 from momlint.source.placeholders import unknown_names
 

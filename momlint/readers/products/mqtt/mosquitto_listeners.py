@@ -27,8 +27,13 @@ from momlint.model.network.users import UserList
 from momlint.readers.formats.containers import Container
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.catalogues import leading_number
-from momlint.readers.products.config_loading import is_predictable
-from momlint.readers.products.container_files import StockImage, file_prerequisite, has_path, may_change_files
+from momlint.readers.products.container_files import (
+    StockImage,
+    file_prerequisite,
+    has_path,
+    is_predictable,
+    may_change_files,
+)
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.mqtt.acl import AclRule, first_invalid_line, first_refused_rule, read_acl, read_user_names
 from momlint.readers.products.mqtt.connections import (

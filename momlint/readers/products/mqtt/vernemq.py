@@ -30,8 +30,7 @@ from momlint.model.network.passwords import PlainPassword
 from momlint.model.network.users import User, UserList
 from momlint.readers.formats.containers import Container
 from momlint.readers.products.builder import BrokerBuilder
-from momlint.readers.products.config_loading import is_predictable
-from momlint.readers.products.container_files import StockImage, has_path
+from momlint.readers.products.container_files import StockImage, has_path, is_predictable
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.data_folders import FolderLayout, data_folder
 from momlint.readers.products.executable_launch import Program, Startup, report_opaque, start

@@ -38,7 +38,6 @@ from momlint.readers.products.nats.jetstream.passages import Gate
 from momlint.readers.products.nats.jetstream.placement import record_memberships
 from momlint.readers.products.nats.jetstream.routes import link_streams
 from momlint.readers.products.nats.leaf_remotes import LEARNT, hub_choices, hub_cluster, hub_order, log_in, user_at
-from momlint.readers.products.nats.leaf_transit import link_transit
 from momlint.readers.products.nats.limits import state_admission, state_size_limits
 from momlint.readers.products.nats.link_faults import (
     check_cluster_names,
@@ -52,8 +51,8 @@ from momlint.readers.products.nats.link_faults import (
 )
 from momlint.readers.products.nats.listeners import describe_listeners
 from momlint.readers.products.nats.mappings import apply_mappings
-from momlint.readers.products.nats.mesh_imports import link_mesh_imports
 from momlint.readers.products.nats.mesh_links import MeshLinks, name_sole_wires, restrict_routes
+from momlint.readers.products.nats.mesh_transit import link_mesh_imports, link_transit
 from momlint.readers.products.nats.meshes import Meshes, RouteHandle, id_prefix
 from momlint.readers.products.nats.operator_mode import check_resolvers
 from momlint.readers.products.nats.permissions import SubjectRule, reachable

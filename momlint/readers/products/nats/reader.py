@@ -2,6 +2,8 @@
 
 `read_authorization` reads how the server declares accounts and authenticates leaf nodes: in its configuration, or
 through an operator. The configurations that are reported as refused were tried on nats-server 2.9.10.
+
+Finds the login of a set-up command that shows a certificate.
 """
 
 from __future__ import annotations
@@ -15,16 +17,17 @@ from momlint.base.phrasing import phrase
 from momlint.model.network.addresses import Address, read_address, read_port
 from momlint.model.network.locations import TOP, Token
 from momlint.model.network.model import Listener, Node
+from momlint.readers.formats.containers import ApiRequest
 from momlint.readers.products.builder import BrokerBuilder
-from momlint.readers.products.certificates import name_in
+from momlint.readers.products.certificates import name_in, name_of_file, rely_on
 from momlint.readers.products.config_tree import ConfigEntry, Map
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.executable_launch import Startup
 from momlint.readers.products.nats.accounts import Accounts
+from momlint.readers.products.nats.certificate_users import mapped_user
 from momlint.readers.products.nats.mappings import read_mappings
 from momlint.readers.products.nats.operator_mode import OPERATOR, RESOLVER, read_claims, read_operator, user_of
 from momlint.readers.products.nats.permissions import read_permissions
-from momlint.readers.products.nats.request_logins import with_certificate_user
 from momlint.readers.products.nats.server import Gateway, LeafRemote, NatsLaunch, NatsServer, NatsUser, Url, server_of
 from momlint.readers.products.nats.stated_values import user_information
 from momlint.readers.products.nats.subjects import is_valid
@@ -398,3 +401,14 @@ def _check_default_user(accounts: Accounts, root: Map) -> None:
         accounts.broker.report(
             "MOM808", name.at, message, "correct the name, or declare the user", label="unknown user"
         )
+
+
+def with_certificate_user(request: ApiRequest, broker: BrokerBuilder) -> ApiRequest:
+    """Return a request with the login that the server takes from its certificate, if that is known."""
+    server = server_of(broker)
+    name = name_of_file(request.client.certificate) if request.client and server.maps_client_certificates else None
+    if (user := mapped_user(name, server.client_users)) is None:
+        return request
+    rely_on(broker, name)
+    login, *rest = request.path
+    return request._replace(path=(login.with_value(user), *rest))

@@ -12,14 +12,13 @@ from momlint.model.network.hop_facts import Prerequisite
 from momlint.model.network.locations import Token
 from momlint.readers.formats.containers import Container, commands_of, program_of
 from momlint.readers.products.builder import BrokerBuilder
-from momlint.readers.products.config_loading import is_predictable
 from momlint.readers.products.config_tree import MAX_FILES
+from momlint.readers.products.container_files import is_predictable
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.executable_launch import Program, report_environment, start
 from momlint.readers.products.qpid import QPID
 from momlint.readers.products.qpid.model import router_of
-from momlint.readers.products.qpid.reader import read_router
-from momlint.readers.products.qpid.security import certificate_prerequisites, is_stock
+from momlint.readers.products.qpid.reader import certificate_prerequisites, is_stock, read_router
 from momlint.readers.products.qpid.syntax import parse
 from momlint.readers.products.settings import add_text, open_config, report_unread
 from momlint.source.files import File

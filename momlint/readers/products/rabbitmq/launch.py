@@ -18,19 +18,23 @@ from momlint.readers.formats.containers import Container
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.rabbitmq import RABBITMQ
-from momlint.readers.products.rabbitmq.access.certificate_logins import certificate_features, name_source
 from momlint.readers.products.rabbitmq.access.listeners import (
     add_listeners,
     frame_features,
     handshake_assumptions,
     with_mechanisms,
 )
-from momlint.readers.products.rabbitmq.access.logins import default_administrator, mqtt_user_list, user_list
-from momlint.readers.products.rabbitmq.clustering.forming import report_ordered_restart
+from momlint.readers.products.rabbitmq.access.logins import (
+    certificate_features,
+    default_administrator,
+    mqtt_user_list,
+    name_source,
+    user_list,
+)
+from momlint.readers.products.rabbitmq.clustering.clusters import report_ordered_restart
 from momlint.readers.products.rabbitmq.model import AMQP, NodeSettings, RabbitInputs, rabbit
 from momlint.readers.products.rabbitmq.nodes.enabled_plugins import read_plugins
-from momlint.readers.products.rabbitmq.nodes.loading import EXPORT, Loading, find_definitions
-from momlint.readers.products.rabbitmq.nodes.node_config import NodeConfig
+from momlint.readers.products.rabbitmq.nodes.node_config import EXPORT, Loading, NodeConfig, find_definitions
 from momlint.readers.products.rabbitmq.nodes.node_facts import read_facts, read_identity
 from momlint.readers.products.rabbitmq.nodes.starting import refused_settings, start_faults
 from momlint.readers.products.rabbitmq.objects.settings import PERMIT, FeatureSettings

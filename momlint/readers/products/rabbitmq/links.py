@@ -27,13 +27,13 @@ from momlint.readers.products.rabbitmq.linking.clients import (
 from momlint.readers.products.rabbitmq.linking.cluster_names import check_cluster_names
 from momlint.readers.products.rabbitmq.linking.denied_shovels import check_denied_shovels
 from momlint.readers.products.rabbitmq.linking.forwarding import Forwarding
-from momlint.readers.products.rabbitmq.linking.other_uris import report_other_uris
 from momlint.readers.products.rabbitmq.linking.peers import (
     ResolvedFederation,
     ResolvedShovel,
     TerminusUse,
     VhostId,
     Wiring,
+    report_other_uris,
 )
 from momlint.readers.products.rabbitmq.linking.permissions import apply_permissions
 from momlint.readers.products.rabbitmq.linking.queues import (

@@ -60,7 +60,7 @@ class Federation(NamedTuple):
     address: Address | None
     route: Route
     pairs: tuple[tuple[str, str], ...] = ()
-    #: See `momlint.readers.products.rabbitmq.reading.uris.user_of`.
+    #: See `momlint.readers.products.rabbitmq.reading.connections.user_of`.
     user: Token | None = None
     #: The first policy that selects the upstream for this type of object.
     policy: RabbitPolicy | None = None
@@ -89,7 +89,7 @@ class RabbitTerminus(NamedTuple):
     protocol: Protocol = "amqp091"
     #: The AMQP 1.0 address as written. A broker of another product interprets it in its own way.
     written: str = ""
-    #: See `momlint.readers.products.rabbitmq.reading.uris.user_of`.
+    #: See `momlint.readers.products.rabbitmq.reading.connections.user_of`.
     user: Token | None = None
     #: Whether a dynamic shovel creates the queue if it is missing.
     declares_queue: bool = False

@@ -7,7 +7,7 @@ import json
 import pytest
 
 from momlint.readers.formats.resource_sets import ResourceSet
-from momlint.readers.products.aws.packaging.placement import PlacementSettings, placement_of
+from momlint.readers.products.aws.packaging.catalogue import PlacementSettings, placement_of
 from tests.support.repositories import check, write
 
 pytestmark = pytest.mark.usefixtures("repository")

@@ -7,7 +7,7 @@ from itertools import permutations
 import pytest
 
 import momlint
-from momlint.readers.products.nats import leaf_transit
+from momlint.readers.products.nats import mesh_transit
 from tests.readers.products.nats.leaf_networks import LOSSES, Remote, importing, network, without_accounts
 from tests.support.repositories import codes, verdict, write
 
@@ -76,7 +76,7 @@ def test_external_hubs_need_no_finding(tmp_path):
 
 
 def test_too_many_paths_are_a_gap(tmp_path, monkeypatch):
-    monkeypatch.setattr(leaf_transit, "MAX_PATHS", 1)
+    monkeypatch.setattr(mesh_transit, "MAX_PATHS", 1)
     assert "Incomplete" in verdict(checked(tmp_path, LOSSES["two hubs"][0], "t: {publishers: [h], never: [i]}"))
 
 

@@ -27,9 +27,8 @@ from momlint.readers.products.aws.identity import identify, identity_of, same_pl
 from momlint.readers.products.aws.joining.joins import Join, MergePlan, NameJoin, ValueJoin
 from momlint.readers.products.aws.joining.names import shape_of
 from momlint.readers.products.aws.model import AwsLink, AwsStack, Entity, Kind
-from momlint.readers.products.aws.packaging.catalogue import EntityCatalogue
+from momlint.readers.products.aws.packaging.catalogue import AccountRegions, EntityCatalogue
 from momlint.readers.products.aws.packaging.members import SHARED_KINDS, StackMember, member_of
-from momlint.readers.products.aws.packaging.placement import AccountRegions
 from momlint.readers.products.aws.packaging.services import note_openings, service_for
 from momlint.readers.products.aws.packaging.text_search import open_to
 from momlint.source.garbage_collector import collector_paused

@@ -13,8 +13,7 @@ from momlint.readers.formats.resources import REFERENCE, Resource
 from momlint.readers.formats.strings import Derived
 from momlint.readers.products.aws.model import AwsStack, Entity, Form, Kind, Number, Reference, SlotClaim, TextSetting
 from momlint.readers.products.aws.packaging.attributes import Field, doubt_of, plain, texts
-from momlint.readers.products.aws.packaging.catalogue import EntityCatalogue
-from momlint.readers.products.aws.packaging.placement import placement_of
+from momlint.readers.products.aws.packaging.catalogue import EntityCatalogue, placement_of
 from momlint.readers.products.aws.packaging.reader import Reader
 
 #: The visibility timeout of a queue that states none, in seconds.

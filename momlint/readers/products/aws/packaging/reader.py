@@ -36,9 +36,8 @@ from momlint.readers.products.aws.model import (
 )
 from momlint.readers.products.aws.packaging.attributes import Field, document, doubt_of, items, place_in, text, texts
 from momlint.readers.products.aws.packaging.branches import branches_of, has_choice, variants
-from momlint.readers.products.aws.packaging.catalogue import EntityCatalogue
+from momlint.readers.products.aws.packaging.catalogue import AccountRegions, EntityCatalogue
 from momlint.readers.products.aws.packaging.members import StackMember
-from momlint.readers.products.aws.packaging.placement import AccountRegions
 from momlint.readers.products.aws.packaging.registry_sources import registry_source
 from momlint.readers.products.aws.packaging.services import add_member
 from momlint.readers.products.aws.packaging.unread_sources import unread_sources

@@ -33,8 +33,8 @@ from momlint.model.network.network import Network
 from momlint.model.network.protocols import translated
 from momlint.model.network.rights import ClientRights, Grant, Login, RequiredRight
 from momlint.model.network.topics import EVERYTHING, Words, covered, has_wildcard, literal, matches, may_meet, words_of
-from momlint.readers.products.rabbitmq.access.certificate_logins import takes_certificates
 from momlint.readers.products.rabbitmq.access.grants import UNKNOWN, VhostRights, is_all, key_needs, need_of, rights_of
+from momlint.readers.products.rabbitmq.access.logins import takes_certificates
 from momlint.readers.products.rabbitmq.exchanges.topics import topic_filter
 from momlint.readers.products.rabbitmq.exchanges.undeclared import (
     MissingObjects,

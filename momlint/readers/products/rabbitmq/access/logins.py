@@ -5,6 +5,12 @@ input does not show the answer.
 
 `may_add_users` decides whether a node that declares no users can have any besides its default user. `bitnami_password`
 finds the password that Bitnami's image gives the default user of a mounted configuration, as its chart uses it.
+
+Follows a login by certificate, which a URI asks for with ``auth_mechanism=external``.
+
+    amqps://hub?auth_mechanism=external&certfile=/run/secrets/shop.pem&keyfile=/run/secrets/shop.pem
+
+With ``ssl_cert_login_from = common_name`` at `hub`, the user is ``shop``. By default it is the subject, ``CN=shop``.
 """
 
 from __future__ import annotations
@@ -12,21 +18,27 @@ from __future__ import annotations
 import base64
 import contextlib
 import re
+from collections.abc import Collection
 from typing import Final
 
 from momlint.base.access import Access
+from momlint.base.phrasing import phrase
 from momlint.base.screening import NameTest, read_if_matching
+from momlint.findings.verdict import Condition
+from momlint.model.network.broker import Broker, BrokerView
+from momlint.model.network.hop_facts import Feature, FeatureNeed, RefusalWording
 from momlint.model.network.passwords import PlainPassword
 from momlint.model.network.users import User, UserList
 from momlint.readers.formats.callers import CachedSearch
 from momlint.readers.formats.containers import Container
 from momlint.readers.formats.filesystem import below, files_below, root_of
 from momlint.readers.products.builder import BrokerBuilder
+from momlint.readers.products.certificates import CertificateName
 from momlint.readers.products.container_files import is_stand_in
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.rabbitmq.model import rabbit
-from momlint.readers.products.rabbitmq.nodes.loading import Loading
-from momlint.readers.products.rabbitmq.nodes.node_config import IMAGE_DEFAULTS, NodeConfig, written_value
+from momlint.readers.products.rabbitmq.nodes.enabled_plugins import Plugins
+from momlint.readers.products.rabbitmq.nodes.node_config import IMAGE_DEFAULTS, Loading, NodeConfig, written_value
 from momlint.readers.products.rabbitmq.objects.users import is_provisional
 from momlint.source.origin import Sourced
 from momlint.source.placeholders import unknown_names
@@ -50,6 +62,11 @@ _ADDS_RABBITMQ_USERS: Final = rf"\A(?=(?is:.*?(?:15672|rabbit)))(?s:.*?)(?:{_ADD
 
 _MOUNTED_CONFIG: Final = "/bitnami/rabbitmq/conf/rabbitmq.conf"
 _INIT_SCRIPTS: Final = "/docker-entrypoint-initdb.d"
+
+_FEATURE: Final = "logins by certificate"
+_PLUGIN: Final = "auth_mechanism_ssl"
+_NAME_KEY: Final = "ssl_cert_login_from"
+_SUBJECT, _COMMON_NAME = "distinguished_name", "common_name"
 
 
 def user_list(broker: BrokerBuilder, config: NodeConfig, loading: Loading) -> UserList:
@@ -278,3 +295,57 @@ def bitnami_password(config: NodeConfig) -> Sourced | None:
 
 def _is_yes(switch: Sourced | None) -> bool:
     return switch is not None and switch.value.lower() in ("1", "yes", "true")
+
+
+def certificate_need() -> FeatureNeed:
+    """Return what such a login needs from the node."""
+    advice = f"at that broker, enable `rabbitmq_{_PLUGIN}`, list `EXTERNAL` in `auth_mechanisms`"
+    wording = RefusalWording(phrase("certificate-login-disabled"), f"{advice}, and verify each peer")
+    return FeatureNeed(_FEATURE, Condition.LOGIN, wording)
+
+
+def certificate_features(broker: BrokerBuilder, config: NodeConfig, plugins: Plugins) -> dict[str, Feature]:
+    """Return whether a node accepts such logins, with the setting that prevents them."""
+    if not config.is_exhaustive or config.erlang_sets("auth_mechanisms|ssl_options"):
+        return {}
+    mechanisms = [setting for key, setting in config.settings.items() if key.startswith("auth_mechanisms.")]
+    verification = config.settings.get("ssl_options.verify")
+    is_offered, cause = plugins.offers(_PLUGIN), plugins.source
+    if not any(setting.value == "EXTERNAL" for setting in mechanisms):
+        is_offered, cause = False, next(iter(mechanisms), None)
+    elif verification is None or verification.value != "verify_peer":
+        is_offered, cause = False, verification
+    is_shown = config.distribution == "official" and not config.has_unread_line
+    is_shown &= all(re.fullmatch(r"[\w-]+", setting.value) for setting in (*mechanisms, verification) if setting)
+    return {_FEATURE: Feature(is_offered if is_offered or is_shown else None, broker.at(cause) if cause else None)}
+
+
+def takes_certificates(broker: Broker) -> bool:
+    """Return whether a node certainly accepts logins by certificate."""
+    return _FEATURE in broker.features and broker.features[_FEATURE].is_offered is True
+
+
+def name_source(config: NodeConfig) -> str:
+    """Return the part of a certificate that a node takes as the user, or an empty string if that is unknown."""
+    if config.erlang_sets(_NAME_KEY):
+        return ""
+    return config.value(_NAME_KEY, _SUBJECT if config.is_exhaustive else "")
+
+
+def user_in(name: CertificateName, remote: BrokerView) -> str | None:
+    """Return the user as whom a certificate logs in at a broker, or None if the input does not show it."""
+    server = rabbit(remote)
+    source, users = server.node.certificate_name_source if server.node else "", server.definitions.users.names
+    if source == _COMMON_NAME:
+        return name.common_name
+    subject = _whole_subject(name, users) if name.is_assumed else name.subject
+    if source == _SUBJECT:
+        return subject
+    listed = {name.common_name, subject, *name.dns_names, *name.emails}.intersection(users)
+    return listed.pop() if len(listed) == 1 else None
+
+
+def _whole_subject(name: CertificateName, users: Collection[str]) -> str:
+    """Return the one user whose name has the common name of a certificate. A file's name shows no other field."""
+    fitting = [user for user in users if name.subject in user.split(",")]
+    return fitting[0] if len(fitting) == 1 else name.subject

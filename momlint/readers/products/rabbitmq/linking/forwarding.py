@@ -33,13 +33,14 @@ from momlint.model.network.topics import Covering, Words, literal, words_of
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.rabbitmq.exchanges.routing import QUEUES, Entry, KeyFlow, binding_words, takes
 from momlint.readers.products.rabbitmq.exchanges.topics import mqtt_words, passes, topic_filter
-from momlint.readers.products.rabbitmq.linking.other_uris import other_targets, other_upstreams
 from momlint.readers.products.rabbitmq.linking.peers import (
     ResolvedFederation,
     ResolvedShovel,
     TerminusUse,
     VhostId,
     Wiring,
+    other_targets,
+    other_upstreams,
 )
 from momlint.readers.products.rabbitmq.linking.queue_uses import QueueUses, upstream_queue
 from momlint.readers.products.rabbitmq.linking.traffic import Branch, LinkFeed, RabbitTraffic

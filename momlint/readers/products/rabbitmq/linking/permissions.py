@@ -20,13 +20,13 @@ from momlint.model.network.model import Route
 from momlint.model.network.rights import Login, RequiredRight
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.certificates import certificate_name, name_in
-from momlint.readers.products.rabbitmq.access.certificate_logins import user_in
 from momlint.readers.products.rabbitmq.access.grants import UNKNOWN, VhostRights, key_needs, need_of, rights_of
+from momlint.readers.products.rabbitmq.access.logins import user_in
 from momlint.readers.products.rabbitmq.linking.peers import ResolvedFederation, ResolvedShovel, VhostId, Wiring
 from momlint.readers.products.rabbitmq.linking.traffic import RabbitTraffic
 from momlint.readers.products.rabbitmq.model import RabbitTerminus, has_unread_packaging, rabbit
 from momlint.readers.products.rabbitmq.objects.users import ACCESS, ACTIONS
-from momlint.readers.products.rabbitmq.reading.uris import certificate_path
+from momlint.readers.products.rabbitmq.reading.connections import certificate_path
 from momlint.source.gaps import Effect
 
 

@@ -16,8 +16,7 @@ from momlint.model.facts.stores import DataFolder, Location, StoreSetting
 from momlint.readers.formats.filesystem import below
 from momlint.readers.products.container_files import is_stand_in
 from momlint.readers.products.data_folders import FolderLayout, changing_host_name, data_folder
-from momlint.readers.products.rabbitmq.nodes.loading import Loading
-from momlint.readers.products.rabbitmq.nodes.node_config import NodeConfig, written_value
+from momlint.readers.products.rabbitmq.nodes.node_config import Loading, NodeConfig, written_value
 from momlint.readers.products.text import read_text
 from momlint.source.origin import Sourced
 from momlint.source.placeholders import unknown_names

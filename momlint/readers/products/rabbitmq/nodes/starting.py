@@ -30,8 +30,7 @@ from momlint.readers.products.catalogues.checking import (
 )
 from momlint.readers.products.container_files import doubt_about_container
 from momlint.readers.products.rabbitmq.nodes.enabled_plugins import Plugins
-from momlint.readers.products.rabbitmq.nodes.loading import DEFINITIONS_KEYS
-from momlint.readers.products.rabbitmq.nodes.node_config import PLUGINS_FILE, NodeConfig
+from momlint.readers.products.rabbitmq.nodes.node_config import DEFINITIONS_KEYS, PLUGINS_FILE, NodeConfig
 from momlint.readers.products.rabbitmq.syntax.conf_syntax import ConfFile, ConfSetting
 from momlint.readers.products.rabbitmq.syntax.erlang_syntax import parse_term
 from momlint.readers.products.text import read_text

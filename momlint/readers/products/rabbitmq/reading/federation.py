@@ -20,6 +20,7 @@ from momlint.readers.products.rabbitmq.exchanges.undeclared import report_undecl
 from momlint.readers.products.rabbitmq.model import Federation, What, rabbit
 from momlint.readers.products.rabbitmq.objects.declarations import RabbitPolicy, RabbitQueue, Upstream, Vhost
 from momlint.readers.products.rabbitmq.objects.settings import report_idle
+from momlint.readers.products.rabbitmq.reading.connections import check_vhost_path, register_uris, user_of
 from momlint.readers.products.rabbitmq.reading.definitions import limit_of
 from momlint.readers.products.rabbitmq.reading.durability import (
     ack_durability,
@@ -28,7 +29,6 @@ from momlint.readers.products.rabbitmq.reading.durability import (
     link_guarantees,
     policy_guarantees,
 )
-from momlint.readers.products.rabbitmq.reading.uris import check_vhost_path, register_uris, user_of
 from momlint.readers.products.rabbitmq.syntax.json_objects import JsonObject
 from momlint.readers.products.rabbitmq.syntax.patterns import compile_pattern, example_names, respelt
 from momlint.source.placeholders import unknown_names

@@ -28,8 +28,7 @@ from momlint.readers.products.rabbitmq.nodes.enabled_plugins import (
     SHOVEL,
     Plugins,
 )
-from momlint.readers.products.rabbitmq.nodes.loading import DEFINITIONS_KEYS, MANAGEMENT_KEY, Loading
-from momlint.readers.products.rabbitmq.nodes.node_config import NodeConfig
+from momlint.readers.products.rabbitmq.nodes.node_config import DEFINITIONS_KEYS, MANAGEMENT_KEY, Loading, NodeConfig
 from momlint.readers.products.rabbitmq.nodes.starting import (
     file_settings,
     setting_without_backend,
@@ -37,8 +36,7 @@ from momlint.readers.products.rabbitmq.nodes.starting import (
     unchecked_settings,
 )
 from momlint.readers.products.rabbitmq.objects.declarations import RabbitDefinitions
-from momlint.readers.products.rabbitmq.reading.connections import UPSTREAM_PLUGIN
-from momlint.readers.products.rabbitmq.reading.uris import query_of
+from momlint.readers.products.rabbitmq.reading.connections import UPSTREAM_PLUGIN, query_of
 from momlint.source.placeholders import unknown_names
 
 #: One assumption is enough for the verdict, so only the first few values in definitions are listed.

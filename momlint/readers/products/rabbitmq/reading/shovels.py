@@ -30,6 +30,7 @@ from momlint.readers.products.rabbitmq.objects.declarations import (
     Vhost,
 )
 from momlint.readers.products.rabbitmq.objects.settings import SettingChecks, assumption
+from momlint.readers.products.rabbitmq.reading.connections import check_vhost_path, register_uris, user_of
 from momlint.readers.products.rabbitmq.reading.definitions import assume_bound_exchanges, queue_of, replication_of
 from momlint.readers.products.rabbitmq.reading.durability import (
     ack_durability,
@@ -38,7 +39,6 @@ from momlint.readers.products.rabbitmq.reading.durability import (
     link_guarantees,
     source_durability,
 )
-from momlint.readers.products.rabbitmq.reading.uris import check_vhost_path, register_uris, user_of
 from momlint.readers.products.rabbitmq.syntax.erlang_syntax import parse_term, properties, tagged
 from momlint.readers.products.rabbitmq.syntax.json_objects import JsonInput, JsonObject
 from momlint.readers.products.text import read_text
