@@ -186,7 +186,7 @@ def _name_reason(hop: ClientHop, name: ClientName, *, is_proved: bool) -> str:
 
 
 def with_omitted_topics(draft: Requirements, topologies: Sequence[Topology]) -> Requirements:
-    """Add a sentence about the declared Kafka topics without an entry. `queue_entries` explains the queues."""
+    """Add a sentence about the declared Kafka topics without an entry. `queues` explains the queues."""
     clusters = (
         cluster for topology in topologies if topology.syntax_facts.has_topic_logs for cluster in topology.clusters
     )

@@ -378,7 +378,7 @@ def _short_names(brokers: set[str]) -> dict[str, str]:
 def _has_redundancy(topologies: Sequence[Topology], key: str) -> bool:
     """Return whether small topologies may survive any one failure of their ``links`` or ``brokers``."""
     if any(len(cluster.members) > 1 for topology in topologies for cluster in topology.clusters):
-        return False  # `momlint.cli.drafting.failures` decides this by their stores.
+        return False  # `with_survivors` decides this by their stores.
     neighbours: dict[str, set[str]] = defaultdict(set)
     for topology in topologies:
         for _, brokers, other in _address_lists(topology):

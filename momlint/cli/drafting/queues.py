@@ -58,7 +58,7 @@ def with_bound_queues(draft: Requirements, topologies: Sequence[Topology], trial
     if fragile := [*proved.difference(held)]:
         draft = draft.leaving(f"The delivery to {_named(fragile)}. It does not survive the failures in `tolerate`.")
     covered = {queue for entry in (*draft.entries, *probes) for queue in entry.queues}
-    # `omissions` explains the queues that clients name.
+    # `momlint.cli.drafting.clients` explains the queues that clients name.
     hops = (hop for topology in with_bindings for hop in topology.client_hops)
     covered.update((hop.node, name.name) for hop in hops for name in hop.names if name.name)
     others = (queue for broker, queue in keys.keys() - covered if keys[broker, queue] == [DEFAULT_EXCHANGE + queue])

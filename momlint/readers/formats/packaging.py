@@ -165,7 +165,7 @@ class Scripts(NamedTuple):
     programs: str = ""
     #: By program, ``(words: Sequence[Scalar], read) -> Setup | None``. `read` returns a file's content, if it is known.
     tools: Mapping[str, Reference] = {}
-    #: By tool, a class that implements `Presets` from ``formats/scripts/history.py`` and takes no arguments.
+    #: By tool, a class that implements `Presets` from ``formats/scripts/api_calls.py`` and takes no arguments.
     tool_presets: Mapping[str, Reference] = {}
     #: By a tool whose name also has other meanings, the pattern that finds a call in a script.
     tool_mentions: Mapping[str, str] = {}

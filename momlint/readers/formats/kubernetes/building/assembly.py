@@ -513,7 +513,7 @@ def _with_key(value: Scalar) -> tuple[int, int]:
 def _outside(ranges: Iterable[tuple[int, int]], text: Text) -> Iterator[tuple[int, int]]:
     """Yield the ranges of a text that lie between the sorted `ranges`."""
     position = 0
-    for start, end in (*ranges, (len(text.text), len(text.text))):
-        if start > position:
-            yield position, start
+    for begin, end in (*ranges, (len(text.text), len(text.text))):
+        if begin > position:
+            yield position, begin
         position = max(position, end)

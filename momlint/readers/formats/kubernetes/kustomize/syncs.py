@@ -325,10 +325,10 @@ def _objects(repository: ManifestRepository, file: str, kind: str) -> list[Kuber
     objects: list[KubernetesObject] = []
     if b"Generator" in data:
         tree = KustomizationTree(file, repository.access, repository.products)
-        for field, generated in GENERATORS.items():
+        for key, generated in GENERATORS.items():
             if generated != kind or tree.problems:
                 continue
-            for entry in tables(tree.documents[file][0], field):
+            for entry in tables(tree.documents[file][0], key):
                 if any(path in tree.samples for _, path in walk(entry)):
                     continue  # Nothing here could name the guess, so the object stays unknown.
                 plain_entry = merged(entry)
