@@ -1,10 +1,8 @@
-"""Records whether a stock image loads the configuration file that its container mounts.
+"""Decides whether a container has a file, and whether files and passwords are deployed as the repository shows them.
 
-The result is a `Prerequisite`: a condition that must hold before the broker's links can work.
-
-Decides whether a container has a file, and whether files and passwords are deployed as the repository shows them.
-
-A *stock image* is a product's published image, without changes.
+A *stock image* is a product's published image, without changes. `loaded_config` and `unloaded_config` record whether it
+loads the configuration file that its container mounts. The result is a `Prerequisite`: a condition that must hold
+before the broker's links can work.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
-"""Loads an XML broker configuration with its includes, and converts its values. ActiveMQ and Artemis share this.
-
-Parses XML into elements and attributes with source locations, using Expat.
+"""Parses XML into elements and attributes with source locations, using Expat.
 
 Document type definitions are rejected, because their entities can expand without limit or refer to other files.
+
+For ActiveMQ and Artemis, `XmlConfig` loads a broker configuration with its includes, and converts its values.
 """
 
 from __future__ import annotations
@@ -45,6 +45,14 @@ _NAME = re.compile(r"<[^\s/>]*")
 _PLACEHOLDER_NAME = re.compile(r"_|^[A-Z0-9-]+$|^your|(?:^|-)(?:ip|hostname)$")
 #: The deepest nesting of elements. Real files have about a dozen levels.
 _MAX_DEPTH = 200
+
+
+def read_xml(broker: BrokerBuilder, number: int = 0) -> XmlElement:
+    """Parse one of a broker's XML files, and return a nameless element that holds the root.
+
+    The first syntax error is reported, and the elements before it are kept. The result is `closed` if all was read.
+    """
+    return _Reader(broker, number).run()
 
 
 class XmlConfig:
@@ -216,14 +224,6 @@ class _Refused(Exception):
         super().__init__(why)
         self.why = why
         self.opening = opening
-
-
-def read_xml(broker: BrokerBuilder, number: int = 0) -> XmlElement:
-    """Parse one of a broker's XML files, and return a nameless element that holds the root.
-
-    The first syntax error is reported, and the elements before it are kept. The result is `closed` if all was read.
-    """
-    return _Reader(broker, number).run()
 
 
 class _Reader:

@@ -1,8 +1,7 @@
 """Reads an EMQX or NanoMQ broker: its configuration layers, its listeners and its broker-wide settings.
 
-`read_settings` reports the settings that are not modelled.
-
-Reads which sessions and bridge backlogs EMQX and NanoMQ write to disk.
+`read_settings` reports the settings that are not modelled. `storage_of` reads which sessions and bridge backlogs the
+broker writes to disk.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Reads a Mosquitto configuration: its files, and the bridges that ``connection`` lines start.
+"""Reads a Mosquitto configuration: its files, its storage, and the bridges that ``connection`` lines start.
 
 `_Reader` goes through the lines in the order in which Mosquitto reads them. It collects the settings of each bridge,
 and passes the other lines to `Listeners`. `RefusalChecker` sees every line, and reports those that stop the broker from
@@ -7,7 +7,7 @@ starting. A gap is template text that momlint cannot evaluate.
 `report_examples` reports an ``include_dir`` that holds only an example of its bridge. The real file often has a
 password.
 
-Reads whether and where Mosquitto saves its sessions, which also hold the backlogs of its bridges.
+`storage_of` reads whether and where Mosquitto saves its sessions, which also hold the backlogs of its bridges.
 """
 
 from __future__ import annotations

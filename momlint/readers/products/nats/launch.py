@@ -16,9 +16,10 @@ from momlint.readers.products.container_files import may_change_files
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.executable_launch import Program, options, report_environment, start
 from momlint.readers.products.nats import NATS
+from momlint.readers.products.nats.declared import WholeConfiguration
 from momlint.readers.products.nats.jetstream.hosting import hosting_of
 from momlint.readers.products.nats.reader import read_server, with_certificate_user
-from momlint.readers.products.nats.server import NatsLaunch, WholeConfiguration, server_of
+from momlint.readers.products.nats.server import NatsLaunch, server_of
 from momlint.readers.products.nats.starting import command_faults, state_prerequisites, variable_prerequisites
 from momlint.readers.products.nats.streams import read_streams
 from momlint.readers.products.nats.syntax import References, block_of, read_conf

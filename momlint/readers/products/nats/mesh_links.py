@@ -1,7 +1,7 @@
 """Indexes the links in the split-horizon group of each mesh, and applies the permissions of its routes.
 
 The links are the routes, gateways and uplinks of the mesh. An uplink is a leaf node connection from a server of the
-mesh to a hub. A message crosses only one link of a group. `leaf_transit` and `mesh_imports` add a direct link for each
+mesh to a hub. A message crosses only one link of a group. `mesh_transit` adds a direct link for each
 longer sequence that the servers allow.
 
 `restrict_routes` applies the ``permissions`` of clusters. The server applies them to subscriptions, and only

@@ -1,22 +1,21 @@
-"""Applies the account imports of a mesh with several servers. Each server applies only those that it declares.
+"""Adds a direct link for each path that passes through a mesh: through a leaf node, or through an account import.
 
-The subscriber's server applies a stream import, and sends the result to no other server of the mesh. The requester's
-server applies a service import, and the request then crosses the mesh in the exporter's account.
-
-Imports therefore join the mesh's split-horizon group. Some steps within a server follow each other although both are
-in that group, such as a route and a stream import. Each such sequence gets a direct link.
-
-A single server is treated in the same way if a stream import leads from one of its hubs to another. See `leaf_transit`.
-
-Links a leaf node's hub to the leaf node's gateways and other hubs.
-
-A leaf node tells its hub only of its own subscriptions and those of the leaf nodes below it. It does not tell its
-gateways of the hub's subscriptions either. It does forward a message that it gets for a subscriber of its own::
+`link_transit` links a leaf node's hub to the leaf node's gateways and other hubs. A leaf node tells its hub only of its
+own subscriptions and those of the leaf nodes below it. It does not tell its gateways of the hub's subscriptions either.
+It does forward a message that it gets for a subscriber of its own::
 
     centre <-- remote -- coast <-- gateway --> hills
 
 A message from ``centre`` reaches ``hills`` only while a client of ``coast`` subscribes to it too. Each such path
 therefore becomes an optional link. It proves no delivery, but it counts for ``never``, duplicates and loops.
+
+`link_mesh_imports` applies the account imports of a mesh with several servers. Each server applies only those that it
+declares. The subscriber's server applies a stream import, and sends the result to no other server of the mesh. The
+requester's server applies a service import, and the request then crosses the mesh in the exporter's account.
+
+Imports therefore join the mesh's split-horizon group. Some steps within a server follow each other although both are in
+that group, such as a route and a stream import. Each such sequence gets a direct link. A single server is treated in
+the same way if a stream import leads from one of its hubs to another.
 
 The failure analysis simplifies leaf clusters:
 
@@ -47,6 +46,39 @@ MAX_PATHS: Final = 4096
 _ADVICE: Final = "reverse this connection, so that the other side has the remote and is the leaf node"
 
 _Path: TypeAlias = tuple[MeshLink, ...]
+
+
+def link_transit(
+    meshes: Meshes, links: MeshLinks, looping: Collection[str], disconnecting: Collection[tuple[str, At]]
+) -> None:
+    """Add the optional links to their servers, and to `MeshLinks.entering` for the imports.
+
+    A cycle has its own finding, and needs no second one. The meshes in `looping` therefore get no link. A link over the
+    `disconnecting` remotes is not optional, and breaks together with them.
+    """
+    accounts: dict[str, list[NodeId]] = defaultdict(list)
+    for node in links.entering:
+        mesh = meshes.meshes.of[node.broker]
+        if mesh not in looping and links.leaving_over(node, "uplink"):
+            accounts[mesh].append(node)
+    added = []
+    for nodes in accounts.values():
+        paths = list(islice(_paths(links, nodes), MAX_PATHS + 1))
+        if len(paths) > MAX_PATHS:
+            uplink = links.leaving_over(nodes[0], "uplink")[0]
+            uplink.owner.incomplete(uplink.route.at, phrase("two-hubs"), NOT_MODELLED)
+            continue
+        for path in paths:
+            link = _direct_link(meshes, path)
+            if link is None:
+                continue
+            if all((step.owner.id, step.route.at) in disconnecting for step in path if step.kind == "uplink"):
+                link = link._replace(route=link.route._replace(choice=None))
+            added.append(link)
+    for link in added:
+        link.owner.routes.append(link.route)
+        if link.kind == "gateway" and link.target is not None:
+            links.entering[link.target].append(link)
 
 
 def link_mesh_imports(meshes: Meshes, links: MeshLinks) -> None:
@@ -183,39 +215,6 @@ class _Importer:
             choice=first.choice,
             wiring=wiring_through(first, second) if first.wiring.wire else wiring_through(second, first),
         )
-
-
-def link_transit(
-    meshes: Meshes, links: MeshLinks, looping: Collection[str], disconnecting: Collection[tuple[str, At]]
-) -> None:
-    """Add the optional links to their servers, and to `MeshLinks.entering` for the imports.
-
-    A cycle has its own finding, and needs no second one. The meshes in `looping` therefore get no link. A link over the
-    `disconnecting` remotes is not optional, and breaks together with them.
-    """
-    accounts: dict[str, list[NodeId]] = defaultdict(list)
-    for node in links.entering:
-        mesh = meshes.meshes.of[node.broker]
-        if mesh not in looping and links.leaving_over(node, "uplink"):
-            accounts[mesh].append(node)
-    added = []
-    for nodes in accounts.values():
-        paths = list(islice(_paths(links, nodes), MAX_PATHS + 1))
-        if len(paths) > MAX_PATHS:
-            uplink = links.leaving_over(nodes[0], "uplink")[0]
-            uplink.owner.incomplete(uplink.route.at, phrase("two-hubs"), NOT_MODELLED)
-            continue
-        for path in paths:
-            link = _direct_link(meshes, path)
-            if link is None:
-                continue
-            if all((step.owner.id, step.route.at) in disconnecting for step in path if step.kind == "uplink"):
-                link = link._replace(route=link.route._replace(choice=None))
-            added.append(link)
-    for link in added:
-        link.owner.routes.append(link.route)
-        if link.kind == "gateway" and link.target is not None:
-            links.entering[link.target].append(link)
 
 
 def needs_subscriber(meshes: Meshes, uplink: MeshLink, leaf: str, beyond: str) -> ChoiceCause:

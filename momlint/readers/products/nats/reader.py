@@ -3,7 +3,7 @@
 `read_authorization` reads how the server declares accounts and authenticates leaf nodes: in its configuration, or
 through an operator. The configurations that are reported as refused were tried on nats-server 2.9.10.
 
-Finds the login of a set-up command that shows a certificate.
+`with_certificate_user` finds the login of a set-up command that shows a certificate.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""The settings of one nats-server that are needed to link it to other servers.
-
-`WholeConfiguration` is what a packaging tells the reader about a server, besides its files.
-"""
+"""The settings of one nats-server that are needed to link it to other servers."""
 
 from __future__ import annotations
 
@@ -262,7 +259,3 @@ def core_durability() -> Durability:
     """Return the durability of a route, gateway or leaf node connection."""
     advice = "copy the subjects with a JetStream source or mirror, and require them in that stream"
     return Durability("lost", phrase("core-nats"), advice, is_absent=True)
-
-
-class WholeConfiguration(NamedTuple):
-    """In `Container.declared`, says that a configuration from a chart's values has all its logins and TLS settings."""

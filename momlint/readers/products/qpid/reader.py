@@ -1,6 +1,6 @@
-"""Reads a router's identity, listeners and connectors.
+"""Reads a router's identity, listeners and connectors, with their TLS and SASL settings.
 
-States the TLS and SASL settings of listeners and connectors, and what a stock image needs for them.
+`certificate_prerequisites` states what a stock image needs for these settings.
 """
 
 from __future__ import annotations

@@ -3,11 +3,10 @@
 A *declared* entity has a resource in the deployment, and an *external* one is only referred to. A *lookup* is a
 Terraform data source. Start with `EntityCatalogue.declare`, `EntityCatalogue.find` and `EntityCatalogue.resolve`.
 
-Finds the region and account of each resource, from its own settings and those of its Terraform provider.
-
-Both are often unknown, but it still matters whether two resources share them. Each resource therefore gets *evidence*:
-texts, such as a profile's name, that are equal only within one region or account. `_symbols` turns each distinct text
-into a placeholder such as ``${account@audit}``.
+`AccountRegions` finds the region and account of each resource, from its own settings and those of its Terraform
+provider. Both are often unknown, but it still matters whether two resources share them. Each resource therefore gets
+*evidence*: texts, such as a profile's name, that are equal only within one region or account. `_symbols` turns each
+distinct text into a placeholder such as ``${account@audit}``.
 """
 
 from __future__ import annotations

@@ -295,7 +295,7 @@ class Homes:
     def _is_behind_leaf(self, placed: PlacedStream, origin: PlacedStream, passages: Passages) -> bool:
         """Return whether each path between two streams leads from a leaf node's hub to its gateways or another hub.
 
-        Such a path enters and leaves a cluster in one split-horizon group. See `leaf_transit`.
+        Such a path enters and leaves a cluster in one split-horizon group. See `mesh_transit`.
         """
 
         def following(state: tuple[NodeId, str | None]) -> Iterator[tuple[NodeId, str | None]]:

@@ -1,4 +1,4 @@
-"""Lists the users who can log in to a RabbitMQ node, over AMQP and over MQTT.
+"""Lists the users who can log in to a RabbitMQ node, over AMQP and over MQTT, with a password or a certificate.
 
 The users come from the node's default user, its definitions and its set-up commands. A result of None means that the
 input does not show the answer.
@@ -6,7 +6,7 @@ input does not show the answer.
 `may_add_users` decides whether a node that declares no users can have any besides its default user. `bitnami_password`
 finds the password that Bitnami's image gives the default user of a mounted configuration, as its chart uses it.
 
-Follows a login by certificate, which a URI asks for with ``auth_mechanism=external``.
+A URI asks for a login by certificate with ``auth_mechanism=external``::
 
     amqps://hub?auth_mechanism=external&certfile=/run/secrets/shop.pem&keyfile=/run/secrets/shop.pem
 

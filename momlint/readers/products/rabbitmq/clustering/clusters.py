@@ -1,11 +1,13 @@
-"""Merges the nodes of a RabbitMQ cluster into one broker. A cluster runs each federation link and shovel only once.
+"""Merges the nodes of a RabbitMQ cluster into one broker, and checks that they can join each other.
 
-Checks that the nodes of a RabbitMQ cluster can join each other, at first and after all of them have stopped.
+A cluster runs each federation link and shovel only once.
 
-The nodes need one cookie, and the names that are listed. No finding points at a cookie, because it is a secret.
+To join, the nodes need one cookie, and the names that are listed. No finding points at a cookie, because it is a
+secret.
 
-A restarted node waits for its peers before it finishes booting. If the first pod is ready only after that, and the
-others start only when it is ready, none of them makes progress.
+The nodes must also join again after all of them have stopped. A restarted node waits for its peers before it finishes
+booting. If the first pod is ready only after that, and the others start only when it is ready, none of them makes
+progress.
 """
 
 from __future__ import annotations
@@ -63,6 +65,24 @@ def merge_nodes(linker: Linker) -> dict[str, BrokerBuilder]:
         for broker in others:
             _merge(broker, leader, linker)
     return {broker.id: clusters[groups.root(broker.id)][0] for broker in linker.brokers}
+
+
+def check_cluster(nodes: Sequence[BrokerBuilder], linker: Linker) -> None:
+    """Add a broken prerequisite to each node that cannot join the others."""
+    settings = {broker: node for broker in nodes if (node := rabbit(broker).node)}
+    identities = {broker: node.identity for broker, node in settings.items() if node.identity}
+    for broker, identity in identities.items():
+        facts = settings[broker].facts
+        if facts and len(facts.replicas) > 1 and identity.cookie == "" and not identity.cookie_volume:
+            _report_generated_cookie(broker, identity)
+        elif len(nodes) == 1 and not settings[broker].has_unknown_member:
+            report_lone_member(broker, settings[broker].members, linker.brokers, linker)
+    if len(nodes) > 1 and any(node.members or node.discovery for node in settings.values()):
+        for project in dict.fromkeys(broker.project for broker in identities):
+            _check_cookies({broker: identity for broker, identity in identities.items() if broker.project == project})
+        if len(identities) == len(nodes):
+            _check_names(identities, linker)
+            _check_lists(identities, linker)
 
 
 def _reload(leader: BrokerBuilder, others: Sequence[BrokerBuilder]) -> None:
@@ -153,24 +173,6 @@ def _declarations(broker: BrokerBuilder) -> set[tuple[object, ...]]:
     for shovel in rabbit(broker).definitions.static_shovels:
         summary.add((shovel.name, *map(shovel.value.string, shovel.value.table)))
     return summary
-
-
-def check_cluster(nodes: Sequence[BrokerBuilder], linker: Linker) -> None:
-    """Add a broken prerequisite to each node that cannot join the others."""
-    settings = {broker: node for broker in nodes if (node := rabbit(broker).node)}
-    identities = {broker: node.identity for broker, node in settings.items() if node.identity}
-    for broker, identity in identities.items():
-        facts = settings[broker].facts
-        if facts and len(facts.replicas) > 1 and identity.cookie == "" and not identity.cookie_volume:
-            _report_generated_cookie(broker, identity)
-        elif len(nodes) == 1 and not settings[broker].has_unknown_member:
-            report_lone_member(broker, settings[broker].members, linker.brokers, linker)
-    if len(nodes) > 1 and any(node.members or node.discovery for node in settings.values()):
-        for project in dict.fromkeys(broker.project for broker in identities):
-            _check_cookies({broker: identity for broker, identity in identities.items() if broker.project == project})
-        if len(identities) == len(nodes):
-            _check_names(identities, linker)
-            _check_lists(identities, linker)
 
 
 def report_ordered_restart(broker: BrokerBuilder, config: NodeConfig, facts: NodeFacts) -> None:

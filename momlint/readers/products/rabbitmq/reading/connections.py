@@ -1,9 +1,7 @@
-"""Describes how the federation links and shovels of a RabbitMQ broker connect and log in.
+"""Parses the AMQP URIs of a broker's federation links and shovels, and describes how these connect and log in.
 
 Each URI becomes a `Connection`. The checks that all products share compare it with the listeners and users of the
 broker at the other end.
-
-Parses the AMQP URIs of upstreams and shovels.
 """
 
 from __future__ import annotations

@@ -25,9 +25,9 @@ from momlint.readers.formats.kubernetes.model.patches import customised
 from momlint.readers.formats.kubernetes.model.workloads import replica_count
 from momlint.readers.formats.kubernetes.placement.budgets import generated_budget
 from momlint.readers.formats.kubernetes.placement.selectors import stateful_pods
+from momlint.readers.products.nats.declared import WholeConfiguration
 from momlint.readers.products.nats.packaging.chart import layouts
 from momlint.readers.products.nats.packaging.chart.layouts import Servers
-from momlint.readers.products.nats.server import WholeConfiguration
 from momlint.source.generated_text import TextBuilder
 from momlint.source.values import Invalid, Scalar, Table, Value, text_at, walk
 
