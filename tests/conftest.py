@@ -111,7 +111,7 @@ def tmp_path(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFa
 @pytest.fixture
 def every_gap(monkeypatch):
     """Report every gap, also one that cannot change the verdict. Use it to test what a reader records."""
-    monkeypatch.setattr("momlint.deployments.relevance.MAX_SEARCH", -1)
+    monkeypatch.setattr("momlint.deployments.incomplete.MAX_SEARCH", -1)
 
 
 @pytest.fixture

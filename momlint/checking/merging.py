@@ -1,15 +1,17 @@
-"""Merges the results of all deployments and topologies into one report.
+"""Merges the results of all units into one report, with one verdict.
 
-Relates the findings and the verdict of a run to each of its deployments.
+`merge` takes these steps:
 
-Combines the failure scenarios of the unconnected parts of one network.
+1. It adds up the findings, counts and proofs. A file that another topology includes does not count by itself.
+2. It applies the suppression comments, the severities and the baseline.
+3. It decides the verdict of each unit, and combines them.
+4. It keeps one finding for each cause, and masks the secrets.
 
-The analysers check each part on its own. A scenario that is empty in one part may still matter in another, and one that
-concerns several parts counts once.
+Deployments can share files. If ``staging`` and ``production`` mount the same faulty ``hub.conf``, the report has one
+finding whose help names both, and each keeps its own state in the verdict.
 
-Adds the findings that a topology file would otherwise hide.
-
-See `momlint.model.units.Deployment.is_supplement`.
+A *supplement* is a deployment that is checked again without the topology file that describes it. It adds only the
+findings that this file would conceal (see `momlint.model.units.Deployment.is_supplement`).
 """
 
 from __future__ import annotations
@@ -20,7 +22,7 @@ import re
 from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from momlint.base.credentials import SourceLines, credentials_of
 from momlint.base.drives import relative_path
@@ -62,11 +64,7 @@ from momlint.findings.verdict import (
     Verdict,
 )
 from momlint.model.read_names import Understanding
-from momlint.report.deployments import result_of
-
-if TYPE_CHECKING:
-    pass
-
+from momlint.report.obstacles import result_of
 
 #: An external broker that no topology file names is called after its address, which has a scheme, a port or a domain.
 _ADDRESS: Final = r"[^/]*[:.]"

@@ -20,8 +20,8 @@ from momlint.checking.reading import contents_alone
 from momlint.checking.results import FileResult, add_problem
 from momlint.findings import Problem
 from momlint.findings.verdict import Property, Status
-from momlint.model.topology.digest import digest_of_design
 from momlint.model.topology.load import Loader, read_without_tables
+from momlint.model.topology.named_files import digest_of_design
 from momlint.model.units import Deployment, Unit
 from momlint.model.written_files import LIST_FILE, FileList, read_list
 from momlint.source.reader import read_any

@@ -10,7 +10,7 @@ from momlint.checking.merging import add_supplement
 from momlint.checking.options import Options
 from momlint.checking.pipeline import needs_corrections
 from momlint.checking.results import FileResult
-from momlint.deployments import counts, incomplete
+from momlint.deployments import claims, incomplete
 from momlint.deployments.claims import add_claims
 from momlint.deployments.finishing import finish_deployment
 from momlint.findings import Severity
@@ -57,11 +57,11 @@ class ConfiguredPasses(DeploymentPasses):
             _account_for_unmatched_addresses,
             _doubt_guessed_faults,
             # No later pass replaces the result, so these counts and records stay.
-            counts.count_scenarios_once,
-            counts.add_census,
-            counts.count_checked_queues,
-            counts.count_unchecked_promises,
-            counts.report_unread_services,
+            claims.count_scenarios_once,
+            claims.add_census,
+            claims.count_checked_queues,
+            claims.count_unchecked_promises,
+            claims.report_unread_services,
         )
         return apply(passes, result, opened, options, services)
 
@@ -71,14 +71,13 @@ class ConfiguredPasses(DeploymentPasses):
         if opened.deployment is None:
             return result
         if result.findings and options.finds_corrections:
-            from momlint.deployments.missing_standbys import lead_to_missing_standbys
-            from momlint.deployments.refusing_settings import lead_to_refusing_settings
+            from momlint.deployments.refusals import lead_to_missing_standbys, lead_to_refusing_settings
             from momlint.deployments.shared_causes import trace_causes
 
             passes = lead_to_missing_standbys, trace_causes, lead_to_refusing_settings
             result = apply(passes, result, opened, options, services)
         if result.findings and opened.values:
-            from momlint.deployments.chart_values import lead_to_values
+            from momlint.deployments.shared_causes import lead_to_values
 
             result = lead_to_values(result, opened, options, services)
         result = finish_deployment(result, opened, options, services)
@@ -92,7 +91,7 @@ class ConfiguredPasses(DeploymentPasses):
         """Move the undelivered messages and the missing rights that one ACL line explains."""
         if not needs_corrections(result, opened, options):
             return result
-        from momlint.deployments.refusing_rules import lead_to_refusing_rules
+        from momlint.deployments.refusals import lead_to_refusing_rules
 
         return lead_to_refusing_rules(result, opened, options, services)
 
@@ -121,7 +120,7 @@ def _add_external_copies(
 ) -> FileResult:
     if result.summary.brokers < 2:
         return result
-    from momlint.deployments.external_copies import add_external_copies
+    from momlint.deployments.external_duplicates import add_external_copies
 
     return add_external_copies(result, opened, options, services)
 

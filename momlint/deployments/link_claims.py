@@ -7,7 +7,7 @@ from collections import Counter
 from momlint.findings import Proof
 from momlint.findings.verdict import Property, total_coverage
 from momlint.model.network.content import ContentNetwork, passage_of
-from momlint.model.network.declared import coverage_of
+from momlint.model.network.managed_services import coverage_of
 
 
 def proof_of_links(network: ContentNetwork, *, has_other_claims: bool) -> Proof:

@@ -405,7 +405,7 @@ class ProvedStatement(NamedTuple):
 
     one: str
     many: str
-    #: The conditions that it needs, as `momlint.report.conditions` names them.
+    #: The conditions that it needs, as `momlint.report.assumptions` names them.
     provisos: tuple[str, ...] = ()
     #: Whether the verdict's line for each entry of ``topics`` states it too.
     is_in_entries: bool = False

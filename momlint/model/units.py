@@ -146,7 +146,7 @@ class Deployment(NamedTuple):
     clients: tuple[tuple[Package, tuple[DeployedClient, ...]], ...] = ()
     #: The connections that an unknown name or port could redirect. None if they are not needed or not known.
     dials: tuple[OutgoingConnection, ...] | None = None
-    #: Its clients and its unread brokers. `momlint.deployments.counts.census_of` adds the other brokers.
+    #: Its clients and its unread brokers. `momlint.deployments.claims.census_of` adds the other brokers.
     census: tuple[CensusEntry, ...] = ()
     #: Whether it only holds the workloads that belong to no deployment. See `momlint.readers.inputs.census`.
     is_remainder: bool = False

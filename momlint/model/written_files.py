@@ -32,7 +32,7 @@ class FileList:
     #: The name of the topology in that file, and that of the Compose project.
     topology: str = ""
     project: str = ""
-    #: See `momlint.model.topology.digest`. A list of 0.11 has none.
+    #: See `momlint.model.topology.named_files`. A list of 0.11 has none.
     design_digest: str = ""
     #: The node ids and ports, by their series and server.
     numbers: dict[str, dict[str, int]] = field(default_factory=dict)

@@ -72,7 +72,7 @@ if TYPE_CHECKING:
     from momlint.model.facts.images import Image
     from momlint.model.recorded_plan import RecordedPlan
     from momlint.model.topology.model import BrokerEntry
-    from momlint.model.topology.sections.link_model import LinkEntry
+    from momlint.model.topology.sections.links import LinkEntry
 
 
 #: When clients need a setting: in any ``replicated`` cluster, for a ``durable`` entry, or if its subscribers can meet

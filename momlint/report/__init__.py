@@ -49,7 +49,7 @@ def render(
     summary). `fail_on` selects the failures for ``junit``. `statistics` replaces the findings with a count per rule, as
     JSON for ``json`` and as text otherwise. `verbose` adds reasons and full lists to the verdict of ``text`` and
     ``markdown``. Without `shows_advice`, ``text``, ``concise``, ``github`` and ``markdown`` shorten the notes that
-    `momlint.report.advice` describes.
+    `momlint.report.brief` describes.
     """
     if statistics:
         from momlint.report.statistics import render_json, render_text
@@ -65,7 +65,7 @@ def render(
         report = with_row_names(report, keeps_keys=name in ("json", "sarif"))
     advice: list[str] = []
     if not shows_advice and name in ("text", "github", "markdown"):
-        from momlint.report.advice import without_advice
+        from momlint.report.brief import without_advice
 
         report, advice = without_advice(report)
     if report.findings and name not in ("text", "sarif"):  # Carets and fingerprints need the exact spans.

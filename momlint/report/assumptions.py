@@ -1,28 +1,105 @@
-"""Words what a verdict assumes, for the list ``Assumed``. `momlint.report.conditions` has the sentences."""
+"""Words what a verdict assumes, for the list ``Assumed``. `momlint.report.assumptions` has the sentences.
+
+Gives each condition that a proof can assume its one sentence, which says what an operator must check.
+
+To add a condition, name it in `Proof.assumed`, add its row to `CONDITIONS`, and run
+``scripts/generate/write_references.py``.
+
+Says of each condition in `momlint.report.assumptions` why no input can contradict it, unless one can.
+
+A proof must not rest on a condition that its own input contradicts. So every condition is in one of two places:
+
+- `tests/report/test_premises.py` names a test in which an input contradicts it, and the proof goes.
+- `UNSTATED` gives the reason why no input can state the opposite.
+"""
 
 from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
-from typing import Final
+from typing import Final, NamedTuple
 
 from momlint.base.phrasing import counted, joined, listed
 from momlint.findings import Proof, Report
 from momlint.findings.folded import abridged
 from momlint.findings.verdict import ACCEPTED_EXEMPTIONS, BASE_RUNS, WRITTEN_ONLY, State, Status, Unshown, Verdict
-from momlint.report.conditions import (
-    CLIENT_CONDITIONS,
-    CONDITIONS,
-    KEPT_BESIDE_SETTINGS,
-    LINK_CONDITIONS,
-    LISTED_AS_SETTINGS,
-)
 from momlint.report.entries import Names
 from momlint.report.worded import sentence
 
 #: What a verdict assumes even if it proves no requirement, because its findings rest on it.
 _OF_READERS: Final = ("default-stage", "joined-deployments", "registry-modules", BASE_RUNS)
 _RECOVERY_MODES: Final = ("after-failure-heal", "after-failure-keep")
+
+
+#: The singular and plural verb phrase for each condition of a link, in the order in which a message needs them.
+LINK_CONDITIONS: Final = {
+    "start": ("can start", "can start"),
+    "connect": ("can connect", "can connect"),
+    "login": ("can log in", "can log in"),
+    "permission": ("may read and write its topics", "may read and write their topics"),
+    "filter": ("has a filter that matches its messages", "have filters that match their messages"),
+    "accept": ("has a target that accepts its messages", "have targets that accept their messages"),
+}
+#: The singular and plural verb phrase for each condition of a client, in the order in which it needs them.
+CLIENT_CONDITIONS: Final = {
+    "client-connect": ("can connect", "can connect"),
+    "client-network": ("has a network path to its broker", "have a network path to their brokers"),
+    "client-port": ("uses a port that accepts it", "use ports that accept them"),
+    "client-tls": ("has the TLS settings that its broker expects", "have the TLS settings that their brokers expect"),
+    "client-sasl": ("uses a SASL security protocol", "use a SASL security protocol"),
+    "client-advertised": ("reaches the advertised addresses", "reach the advertised addresses"),
+    "client-login": ("can log in", "can log in"),
+    "client-permission": ("has permission for its topics and queues", "have permission for their topics and queues"),
+    "client-group": ("may join its consumer group", "may join their consumer groups"),
+    "client-binding": ("binds a queue to the topic", "bind queues to the topic"),
+    "client-writes": ("writes the required topics", "write the required topics"),
+    "client-reads": ("reads the required topics", "read the required topics"),
+    "client-acks": ("waits for all in-sync replicas (`acks=all`)", "wait for all in-sync replicas (`acks=all`)"),
+    "client-persistence": ("sends persistent messages", "send persistent messages"),
+    "client-confirms": ("waits for publisher confirms", "wait for publisher confirms"),
+    "client-acknowledgement": ("acknowledges what it has handled", "acknowledge what they have handled"),
+    "client-qos": ("uses QoS 1 or 2", "use QoS 1 or 2"),
+    "client-session": ("keeps its session when it reconnects", "keep their sessions when they reconnect"),
+    "client-members": (
+        "has learnt the addresses of the other servers before a failure",
+        "have learnt the addresses of the other servers before a failure",
+    ),
+    "client-failover": ("can also use its failover broker", "can also use their failover brokers"),
+}
+#: The conditions for which the list of settings always stands.
+LISTED_AS_SETTINGS: Final = frozenset({"changed-defaults", "topics-as-designed", "queues-as-designed"})
+#: The conditions that need more than their settings. A setting replaces any other in the verdict.
+KEPT_BESIDE_SETTINGS: Final = frozenset({"mirror-workers"})
+
+#: The conditions that no input can contradict, by the reason.
+UNSTATED: Final = {
+    "It restates a key of the input. With another value, the checks follow that value, and assume it instead": """
+        after-failure-heal after-failure-keep best-uplink hop-limits loop-detection deduplication links-return
+        stated-images""",
+    "It is assumed only where the input is silent. Once the input states the fact, the checks use that": """
+        computed-routes clusters-are-hubs external-addresses written-only
+        groups-are-racks shared-store brokers-stay-up designed-zones bound-objects started-together
+        guessed-values release-name release-namespace kubernetes-version api-versions unknown-values sample-settings
+        default-stage certificate-names""",
+    "It records that the user has accepted a finding. Without that, the finding withholds the proof": """
+        accepted-cycles accepted-labels accepted-exemptions""",
+    "It concerns the order of events, the traffic or the state of a running system, which no file describes": """
+        first-connection idle-fallbacks links-catch-up backup-in-sync copies-caught-up existing-consumers
+        mirrors-synchronised racks-before-topics balanced-spread ready-members clients-rescheduled
+        standby-backlog topics-before-clients base-runs empty-lookups values-combinations""",
+    "It asks an operator to act, and so holds whatever the files say": """
+        links-are-returned links-move steady-bindings fewer-copies scripts-are-run""",
+    "It is a setting or a program that a design needs. Beside broker files, the checks read those instead": """
+        bridge-acls connector-changes-keys connector-merges-topics connector-runs-link
+        jetstream-source jetstream-origin three-brokers""",
+    "No key of a topology file states it, and it is made only of a file without broker files": """
+        standby-latency one-hub no-peers""",
+    "It is in the code of a client, or of a service that has no settings for it": """
+        each-address client-binding""",
+    "It concerns a system outside the input": """
+        external-backlogs external-database external-brokers-stay-up kafka-controllers lock-manager outside-settings
+        joined-deployments registry-modules remote-add-ons one-kubernetes-cluster""",
+}
 
 
 def known_conditions() -> dict[str, dict[str, str]]:
@@ -139,3 +216,420 @@ def _of_clients(report: Report, names: Names) -> Iterator[str]:
             verbs_by_clients[clients].append(plural if len(clients) > 1 else singular)
     for alike, verbs in verbs_by_clients.items():
         yield f"The {'services' if len(alike) > 1 else 'service'} {names.listed(alike)} {joined(verbs)}."
+
+
+class Wording(NamedTuple):
+    """The `sentence` of a condition, and the `reason` that ``--verbose`` adds.
+
+    A sentence that `lists` subjects ends with them. ``names`` are put in backticks, and ``phrases`` are not.
+    """
+
+    sentence: str
+    reason: str
+    lists: str = ""
+
+
+_OF_ROUTERS: Final = {
+    "after-failure-heal": Wording(
+        "Brokers compute new routes after a failure",
+        "If yours keep their routes, set `failures.after_failure: keep`",
+    ),
+    "after-failure-keep": Wording(
+        "Brokers keep their routes after a failure",
+        "If yours compute new ones, set `failures.after_failure: heal`",
+    ),
+    "best-uplink": Wording(
+        "An edge broker with several uplinks sends each message over the one with the shortest path",
+        "If yours use only one of them, set `routing.uplinks`",
+    ),
+    "computed-routes": Wording(
+        "Brokers send each message along a shortest path",
+        "The file does not name its product in `routing.product`, and has no routing tables",
+    ),
+    "each-address": Wording(
+        "A subscriber with a wildcard attaches to each matching address by name",
+        "The routers take `#` and `*` as plain text",
+    ),
+    "multicast": Wording(
+        "Each address with several subscribers has the distribution `multicast`",
+        "With the default, `balanced`, only one subscriber gets each message",
+    ),
+    "no-peers": Wording(
+        "Every node runs in the mode `router` or `client`",
+        "The default mode is `peer`, and a router does not forward between two peers",
+    ),
+    "standby-latency": Wording(
+        "A link is as fast at its standby address as at its first one", "The file gives the link only one latency"
+    ),
+}
+_OF_LINKS: Final = {
+    "first-connection": Wording(
+        "Clients start publishing after the topics, queues and streams exist and any links have connected",
+        "A broker keeps nothing for a link or a queue that it does not know yet",
+    ),
+    "accepted-loops": Wording(
+        "No client publishes a topic that enters a loop whose finding you have suppressed",
+        "Such a message would circle for ever",
+    ),
+    "accepted-cycles": Wording(
+        "The brokers' loop prevention stops messages on each cycle whose finding you have suppressed",
+        "No filter stops them",
+    ),
+    "accepted-labels": Wording(
+        "Each label whose finding you have suppressed names a real place of its own",
+        "It looks like a placeholder, or like another spelling of a label",
+        lists="phrases",
+    ),
+    "sessions-replicated": Wording(
+        "EMQX keeps each durable session on enough nodes to outlast the covered failures",
+        "The number of replicas depends on its edition, and on the nodes that ran when the cluster first started",
+    ),
+    ACCEPTED_EXEMPTIONS: Wording(
+        "The routes of each suppressed MOM506 need not deliver in its scenario", "The scenario leaves them no path"
+    ),
+    "deduplication": Wording(
+        "The receiver of each `deduplicated` link drops every message that it has already seen",
+        "Otherwise subscribers get a message once for each path",
+    ),
+    "one-copy-per-link": Wording(
+        "Each Mosquitto broker whose link has overlapping filters runs a version before 2.1",
+        "Later ones send a copy for each matching filter (see `version`)",
+    ),
+    "idle-fallbacks": Wording(
+        "No message expires or is rejected while its link works",
+        "It would then take a fallback, such as a dead-letter route",
+    ),
+    "hop-limits": Wording("Each broker enforces the hop limits of its links", "Only those limits end a cycle"),
+    "loop-detection": Wording("Loop detection is on at each broker of a cycle", "Nothing else ends the cycle"),
+    "clusters-are-hubs": Wording(
+        "On each link without `kind` between a server and a cluster, the server is the leaf node",
+        "NATS forwards differently in the two directions of a leaf connection",
+    ),
+    "one-hub": Wording("Each leaf node connects to one hub at a time", "A second hub would add a path"),
+    "leaf-release": Wording(
+        "Each NATS leaf node with denied imports runs 2.15.3 or later", "The proof uses the filters of that release"
+    ),
+    "hub-release": Wording(
+        "Each NATS cluster that is the hub of a leaf cluster runs 2.10.23 or later",
+        "An older hub can miss a leaf cluster's messages if a client of that cluster subscribes to the same subject",
+    ),
+    "leaf-cluster-subscriptions": Wording(
+        "No client of a NATS leaf cluster subscribes to a subject that this cluster must send to its hub",
+        "Otherwise a hub cluster older than 2.10.23 can miss the messages of that subject",
+    ),
+    "links-move": Wording(
+        "Each RabbitMQ cluster with a dynamic shovel or a federation link runs 4.3.3 or later. On an older release, "
+        "you restart any of those that stays down after a node fails",
+        "Older releases do not always move them to a working node",
+    ),
+    "steady-bindings": Wording(
+        "No binding of a federated exchange changes just as its link loses its connection, or you restart that link",
+        "RabbitMQ does not restart a link that was passing a binding to its upstream",
+    ),
+    "learnt-addresses": Wording(
+        "Each NATS leaf node has connected before a failure, and can reach every address that its cluster advertises",
+        "It fails over to one of those addresses",
+    ),
+    "links-return": Wording(
+        "A link leaves its standby address once its first address works again",
+        "If yours stay, set `returns: false` on them",
+    ),
+    "links-are-returned": Wording(
+        "After a repair, someone moves each link back to its first address, for example by restarting it",
+        "Its broker leaves it at the standby",
+    ),
+    "external-addresses": Wording(
+        "No external address in the files belongs to one of the checked brokers",
+        "If one does, name it under `hosts` in a topology file",
+    ),
+    "one-kubernetes-cluster": Wording(
+        "Overlays and releases that dial each other by cluster-local names run in one Kubernetes cluster",
+        "Such a name does not resolve in any other cluster",
+    ),
+    "external-backlogs": Wording(
+        "An external broker keeps the messages for each `durable` link that reads from it",
+        "No file shows its sessions and queues",
+    ),
+    "topic-names": Wording(
+        "No topic's name has the alias of a cluster that it is mirrored to before a dot, as in `west.orders`",
+        "MirrorMaker takes such a topic for a mirrored one, and skips it",
+    ),
+    "mirror-workers": Wording(
+        "MirrorMaker has workers in several places, so that one still runs after each covered failure",
+        "Nothing is mirrored without a worker",
+    ),
+    WRITTEN_ONLY: Wording(
+        "No configuration confirms these parts of the topology file, so check that they work as written",
+        "momlint has read no file that sets them up",
+        lists="phrases",
+    ),
+}
+_OF_DURABILITY: Final = {
+    "persistent-messages": Wording(
+        "Publishers send persistent messages, and wait for the broker to confirm each",
+        "A broker may drop any other message",
+    ),
+    "durable-sessions": Wording(
+        "The MQTT clients of durable topics use QoS 1 or 2, and their subscribers keep their sessions",
+        "A broker queues nothing with QoS 0, and nothing for a clean session",
+    ),
+    "bridge-acls": Wording(
+        "An access control list blocks the topics that each Mosquitto link denies, and no others",
+        "The `topic` lines of a bridge cannot exclude a topic",
+    ),
+    "connector-changes-keys": Wording(
+        "A connector or another client runs each link that renames a part of a routing key",
+        "A federation link cannot change a routing key, and a shovel can only replace the whole key",
+    ),
+    "connector-merges-topics": Wording(
+        "A connector or another client runs each link whose filter has a wildcard and `to`",
+        "A Mosquitto bridge cannot give one name to several topics",
+    ),
+    "connector-runs-link": Wording(
+        "A connector or another client runs each link that has a key which no bridge implements",
+        "`render --to compose` names each such key",
+    ),
+    "link-settings": Wording(
+        "Each link has the settings that its keys stand for", "The product's defaults give a link other properties"
+    ),
+    "failover-clients": Wording(
+        "After a failover, consumers start at the earliest record",
+        "They have no offsets at the other cluster, and would skip what it already holds",
+    ),
+    "brokers-stay-up": Wording(
+        "The brokers keep running while a link is down", "The file tolerates neither their loss nor their restart"
+    ),
+    "records-kept": Wording(
+        "The retention of each topic without `max_outage` is longer than the longest outage",
+        "Kafka deletes old records, even if they are not yet mirrored or read",
+    ),
+    "queues-have-room": Wording(
+        "Each queue of a topic without `max_outage` has room for all the messages that wait during an outage",
+        "A full queue drops or refuses messages",
+    ),
+    "subscriber-backlogs": Wording(
+        "The brokers keep these messages for a subscriber that is away",
+        "momlint does not know the limits of their queues",
+        lists="phrases",
+    ),
+    "offsets-kept": Wording(
+        "The `offsets.retention.minutes` of these clusters is longer than `max_outage`",
+        "A consumer group that is away for longer loses its position",
+        lists="names",
+    ),
+    "declared-traffic": Wording(
+        "Only the declared messages wait during an outage, at no more than their `rate`",
+        "Any other message that a link forwards takes room in its queue",
+    ),
+    "links-catch-up": Wording(
+        "Each link delivers its backlog before the next outage, and subscribers keep reading",
+        "The sums cover one outage, which starts with empty queues",
+    ),
+    "no-byte-limit": Wording("No queue reaches a limit in bytes", "momlint does not know the size of a message"),
+    "backlog-limits": Wording(
+        "Each queue keeps as much as the `backlog` of its link states", "The sums rely on those limits"
+    ),
+    "default-limits": Wording(
+        "No queue limit or retention is below its default, unless `render` writes it so",
+        "The defaults are enough for `max_outage`, so `You must set` omits them",
+    ),
+    "orderly-restart": Wording(
+        "Each broker that saves its messages only at intervals gets time to shut down",
+        "A crash or a kill loses the messages since the last save",
+    ),
+    "jetstream-source": Wording(
+        "A JetStream source copies the subjects of each `durable` link into a stream at its target",
+        "A gateway or a leaf connection keeps no messages",
+    ),
+    "jetstream-origin": Wording(
+        "Each stream is created in the cluster that the file gives it", "JetStream otherwise chooses the cluster itself"
+    ),
+    "jetstream-clients": Wording(
+        "Publishers wait for JetStream to acknowledge each message, and send it again otherwise",
+        "A plain publication is lost if no stream takes it",
+    ),
+    "standby-backlog": Wording(
+        "A standby broker accepts the queued messages that a bridge sends to it after a failover",
+        "The bridge sends them only once",
+    ),
+    "standby-subscriptions": Wording(
+        "Each `takeover` target has the queue, stream or session of each durable subscriber before a failure",
+        "Otherwise it keeps nothing for that subscriber",
+    ),
+}
+_OF_CLUSTERS: Final = {
+    "acks-all": Wording("Kafka producers use `acks=all`", "Otherwise one replica acknowledges a record alone"),
+    "backup-in-sync": Wording(
+        "Each replicating backup has caught up with its primary before a failure", "It does not take over before that"
+    ),
+    "backup-vote": Wording(
+        "A majority of the other primaries is up when a backup takes over", "The backup needs their votes"
+    ),
+    "copies-caught-up": Wording(
+        "The other replicas have caught up before a server restarts without its data",
+        "They then hold the only copy of its messages",
+    ),
+    "topics-as-designed": Wording(
+        "Kafka's internal and mirrored topics have the `replicas` and `min_insync_replicas` of their entry",
+        "Kafka and MirrorMaker have their own defaults for them",
+    ),
+    "queues-as-designed": Wording(
+        "The queues of federation links and shovels are quorum queues with the `replicas` of their entry",
+        "A classic queue stops with its node",
+    ),
+    "changed-defaults": Wording(
+        "The brokers have each setting under `You must set`", "The product's defaults do not give what is proved"
+    ),
+    "three-brokers": Wording(
+        "Each Kafka cluster that is written as one broker has at least three",
+        "Kafka and MirrorMaker create their own topics with three replicas by default",
+        lists="names",
+    ),
+    "fewer-copies": Wording(
+        "Where a cluster has fewer servers than `replicas`, you lower the number of replicas",
+        "A server holds at most one replica",
+        lists="phrases",
+    ),
+    "fewer-insync-replicas": Wording(
+        "Your Kafka release accepts writes to a topic with fewer replicas than `min.insync.replicas`",
+        "Older releases refuse them",
+    ),
+    "outside-zones": Wording(
+        "Each broker without a `zone` stays up when a zone is lost", "Give it a `zone` to check its loss", lists="names"
+    ),
+    "outside-sites": Wording(
+        "Each broker without a `site` stays up when a site is lost", "Give it a `site` to check its loss", lists="names"
+    ),
+    "external-database": Wording(
+        "The brokers' database stays available and keeps its data", "The brokers store their messages there"
+    ),
+    "kafka-controllers": Wording(
+        "A majority of the Kafka controllers outside these files stays up", "A partition gets no new leader without it"
+    ),
+    "existing-consumers": Wording(
+        "Every JetStream consumer is created before a failure",
+        "A failure can stop the meta group, which creates consumers",
+    ),
+    "lock-manager": Wording(
+        "The lock manager of each primary and its backup stays available", "A backup needs the lock to take over"
+    ),
+    "mirrors-synchronised": Wording(
+        "The mirrors of each classic RabbitMQ queue are synchronised before a failure",
+        "An unsynchronised mirror lacks the earlier messages",
+    ),
+    "nodes-joined": Wording(
+        "All RabbitMQ nodes have joined their cluster before a queue is declared",
+        "A quorum queue gets replicas only on the nodes that have joined (see `target_cluster_size_hint`)",
+    ),
+    "racks-before-topics": Wording(
+        "Every broker had its `broker.rack` before the topics were created, and no topic was reassigned",
+        "Kafka spreads replicas over the racks only when it creates a partition",
+    ),
+    "designed-zones": Wording(
+        "Each server runs in the zone that the design gives it", "The brokers' files do not show where a server runs"
+    ),
+    "designed-sites": Wording(
+        "Each server runs at the site that the design gives it", "The brokers' files do not show where a server runs"
+    ),
+    "scripts-are-run": Wording(
+        "You run these set-up scripts yourself, because no service does",
+        "The brokers lack what a script creates until it has run",
+        lists="names",
+    ),
+    "topics-before-clients": Wording(
+        "No client uses a topic before the files have created it",
+        "With `auto.create.topics.enable`, a broker would create it with the default replicas",
+    ),
+    "groups-are-racks": Wording(
+        "The Kafka brokers of each entry of `groups` share a `broker.rack`, which no other broker has",
+        "The proof takes each group for one rack",
+    ),
+    "shared-store": Wording(
+        "A primary and its backup mount the same persistent volume", "The backup reads the primary's journal"
+    ),
+    "zookeeper": Wording(
+        "A majority of the ZooKeeper servers stays up and keeps its data", "Kafka elects no leaders without it"
+    ),
+}
+_OF_DEPLOYMENTS: Final = {
+    BASE_RUNS: Wording(
+        "The base revision is what runs now, and the running brokers have no changes outside these files",
+        "momlint judges each edit against that revision",
+    ),
+    "brokers-start": Wording("The brokers start with their settings", "momlint does not validate all of them"),
+    "bound-objects": Wording(
+        "Applications declare what the RabbitMQ bindings need and the files lack",
+        "A binding without its exchange or queue routes nothing",
+        lists="phrases",
+    ),
+    "certificate-names": Wording(
+        "Each certificate that the repository lacks has the name of its file",
+        "That name is the login, whose grants the proof uses",
+    ),
+    "balanced-spread": Wording(
+        "The brokers' pods are still spread evenly", "Kubernetes does not restore the spread after a scale-down"
+    ),
+    "machine-for-each-member": Wording(
+        "Kubernetes has at least as many machines as the cluster has pods",
+        "If it has fewer, state their number in `failures.domains`",
+    ),
+    "separate-machines": Wording(
+        "No two servers of a cluster run on the same machine",
+        "They would fail together; to check their placement, tolerate `machines: 1`",
+    ),
+    "ready-members": Wording(
+        "An evicted pod reports ready only when its replicas have caught up",
+        "Kubernetes evicts the next pod as soon as it does",
+    ),
+    "stop-hook": Wording(
+        "The operator's `preStop` hook has time to hold an evicted node until each of its queues can spare it",
+        "Kubernetes kills the pod when its grace period ends",
+    ),
+    "clients-rescheduled": Wording(
+        "Kubernetes has room to restart lost services and mirroring workers on another machine",
+        "momlint checks only the placement of the brokers",
+    ),
+    "external-brokers-stay-up": Wording(
+        "No external broker runs on these machines or in these zones", "It would fail together with them"
+    ),
+    "stated-images": Wording(
+        "Each private image holds the product that `images` names for it", "momlint does not open images"
+    ),
+    "started-together": Wording("Compose files in one folder run together", "Their services use each other's names"),
+    "outside-settings": Wording(
+        "Function code, organisation policies and permissions boundaries block no message", "momlint has not read them"
+    ),
+    "default-stage": Wording(
+        "Each Serverless Framework service is deployed in its default stage",
+        "Another stage may have other links; to check it, pass `--var stage=NAME`",
+    ),
+    "joined-deployments": Wording(
+        "Stacks whose names or exports match are deployed together, in one account and region",
+        "momlint has followed the links between them",
+    ),
+    "registry-modules": Wording(
+        "The modules of terraform-aws-modules create what their inputs say", "momlint has not read their source"
+    ),
+    "guessed-values": Wording("The charts are installed with the guessed values", "The files do not give them"),
+    "release-name": Wording("The releases have the guessed names", "A chart names its services after the release"),
+    "release-namespace": Wording("The releases are in the namespace `default`", "The files name no other"),
+    "kubernetes-version": Wording(
+        "The clusters run the guessed Kubernetes versions", "The charts' output depends on the version"
+    ),
+    "api-versions": Wording(
+        "The clusters have only the APIs that Helm assumes by default", "The charts' output depends on the APIs"
+    ),
+    "empty-lookups": Wording(
+        "The charts' calls of `lookup` find nothing in the cluster", "momlint renders them without a cluster"
+    ),
+    "unknown-values": Wording(
+        "The values that the files do not show do not change what the charts deploy", "momlint renders without them"
+    ),
+    "sample-settings": Wording("The real settings files equal their samples", "The repository has only the samples"),
+    "values-combinations": Wording(
+        "The charts are installed with no other combination of the values files", "momlint has not rendered the others"
+    ),
+    "remote-add-ons": Wording("Remote add-ons change no broker or client", "momlint has not fetched them"),
+}
+#: The conditions that concern no single link or client, in the order of the verdict.
+CONDITIONS: Final = _OF_ROUTERS | _OF_LINKS | _OF_DURABILITY | _OF_CLUSTERS | _OF_DEPLOYMENTS

@@ -1,19 +1,24 @@
-"""Choose the findings that a report for people shows, so that repeats and notes do not hide an error."""
+"""Choose the findings that a report for people shows, so that repeats and notes do not hide an error.
+
+Sets aside the notes that a sound design often has, so that a report for people gives each kind one line.
+"""
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Hashable, Iterable, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from dataclasses import replace
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
+from momlint.base.faults import FaultTrait, fault_of
 from momlint.base.phrasing import counted, fields_of, joined, listed, phrases_in, reason_of
 from momlint.base.rule_files import traits_of
 from momlint.findings import Severity
 from momlint.findings.masking import mask
 
 if TYPE_CHECKING:
-    from momlint.findings import Finding, Related
+    from momlint.findings import Finding, Related, Report
+
 
 #: The number of notes shown. `--notes full` shows every note.
 SHOWN = 5
@@ -26,6 +31,8 @@ _MAX_KEYS = 20
 #: The number of blocks for the input errors of a file that has many more. `--verbose` shows them all.
 _INPUT_ERRORS_SHOWN = 10
 _INVALID_TOPOLOGY = "MOM102"
+
+_SINGLE_POINT: Final = "MOM501"
 
 
 class Folded(NamedTuple):
@@ -234,3 +241,32 @@ def omitted_line(notes: Sequence[Finding]) -> str:
     by_rule = Counter(f"{note.code} {note.rule_name}" for note in notes).most_common()
     rules = by_rule[0][0] if len(by_rule) == 1 else joined([f"{number:,} {rule}" for rule, number in by_rule])
     return f"Not shown: {counted(len(notes), 'more note')} ({rules}). `--notes full` shows every note."
+
+
+def without_advice(report: Report) -> tuple[Report, list[str]]:
+    """Return a report without those notes, and the lines that stand for them. There are no lines beside an error."""
+    advice = [finding for finding in report.findings if is_advice(finding)]
+    if not advice:
+        return report, []
+    shorter = replace(
+        report,
+        findings=[finding for finding in report.findings if not is_advice(finding)],
+        summary=replace(report.summary, notes=report.summary.notes - len(advice)),
+    )
+    return shorter, [] if report.summary.errors else [*_lines(advice)]
+
+
+def is_advice(finding: Finding) -> bool:
+    """Return whether a finding is one of those notes."""
+    if finding.severity is not Severity.NOTE:
+        return False
+    return finding.code == _SINGLE_POINT or FaultTrait.WHILE_REROUTING in fault_of(finding.phrase).traits
+
+
+def _lines(advice: Sequence[Finding]) -> Iterator[str]:
+    single_points = [note for note in advice if note.code == _SINGLE_POINT]
+    if single_points:
+        count = counted(len(single_points), "single point of failure", "single points of failure")
+        yield f"Note: {count} ({_SINGLE_POINT}), which `--verbose` shows."
+    for code in sorted({note.code for note in advice} - {_SINGLE_POINT}):
+        yield f"Note: messages can loop briefly while brokers compute new routes ({code})."

@@ -11,13 +11,11 @@ from momlint.base.phrasing import counted, joined, listed
 from momlint.findings import Report
 from momlint.findings.folded import abridged
 from momlint.findings.verdict import State, Status
-from momlint.report import assumptions, causes, claims, engines, obstacles
-from momlint.report.census import unchecked_lines, unchecked_summary
+from momlint.report import assumptions, causes, claims, obstacles
 from momlint.report.counts import checked_line
-from momlint.report.deployments import DEPLOYMENTS_SHOWN, deployment_items, proved_share
 from momlint.report.entries import MAX_LINES, Names, entry_items
-from momlint.report.limits import not_covered
-from momlint.report.link_coverage import covered_lines
+from momlint.report.not_covered import covered_lines, not_covered, unchecked_lines, unchecked_summary
+from momlint.report.obstacles import DEPLOYMENTS_SHOWN, deployment_items, proved_share
 from momlint.report.worded import (
     ASSUMED,
     EXEMPT,
@@ -115,9 +113,9 @@ def _proof(report: Report, names: Names) -> WordedVerdict:
     main_claim, *other_claims = claims.all_claims(report, with_counts=names.is_full)
     details = [*map(sentence, other_claims)]
     if names.is_full:
-        details = [*_packed(details), *engines.engine_lines(proof, verdict)]
+        details = [*_packed(details), *claims.engine_lines(proof, verdict)]
     else:
-        details = _packed([*details, engines.engines_briefly(proof, verdict)])
+        details = _packed([*details, claims.engines_briefly(proof, verdict)])
     remarks = [] if verdict.coverage.covered else [*covered_lines(verdict.coverage)]
     remarks += claims.unchecked_delivery(report)
     lists = (

@@ -5,8 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from momlint.base.escaping import printable
-from momlint.report.advice import is_advice
-from momlint.report.brief import Folded, by_entry
+from momlint.report.brief import Folded, by_entry, is_advice
 from momlint.report.causes import is_undecided
 from momlint.report.wording import aside, place
 
@@ -17,7 +16,7 @@ if TYPE_CHECKING:
 def render(report: Report, *, shows_advice: bool = True) -> str:
     """Render one line per finding, in report order, with undecided checks last. A clean report gives an empty string.
 
-    Without `shows_advice`, the notes of `momlint.report.advice` get one line for each entry, and none beside an error.
+    Without `shows_advice`, the notes of `momlint.report.brief` get one line for each entry, and none beside an error.
     """
     entries = [Folded(finding) for finding in report.findings if shows_advice or not is_advice(finding)]
     if not shows_advice and not report.summary.errors:

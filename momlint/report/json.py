@@ -16,7 +16,7 @@ from momlint.findings import span_object
 from momlint.findings.folded import abridged
 from momlint.findings.masking import mask
 from momlint.findings.verdict import LevelScope, Limit, SolverCheck, Status
-from momlint.report.census import census_object
+from momlint.report.not_covered import census_object
 from momlint.report.requirements import count_by_state
 
 if TYPE_CHECKING:
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from momlint.findings.root_causes import RootCause
     from momlint.findings.settings import Acknowledgement, Setting
     from momlint.findings.verdict import Coverage, DeploymentState, Evidence, PropertyState, RequirementState, Verdict
-from momlint.report.limits import described_limit
+from momlint.report.not_covered import described_limit
 
 #: Increase this when a key is removed or changes its meaning. Adding a key does not need a new version.
 VERSION = 1

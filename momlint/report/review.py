@@ -3,6 +3,8 @@
 `momlint.tools.diff.review` computes the `Review`. Each change becomes a sentence such as "`orders/#` from `edge1` no
 longer reaches `hub`". The text and Markdown formats merge similar sentences, and JSON lists every change.
 `momlint.report.changes` (imported as ``routed``) renders the changes of routed topologies.
+
+Describes the filter values that destinations gain or lose, for ``momlint diff``.
 """
 
 from __future__ import annotations
@@ -11,7 +13,7 @@ import json
 import os
 import re
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
 from momlint.base.escaping import json_printable, printable
 from momlint.base.nouns import BROKER, Noun, common_noun
@@ -27,20 +29,24 @@ from momlint.findings.change_records import (
     Review,
     StoreChange,
     TopicDescription,
+    ValueChange,
 )
 from momlint.findings.masking import mask, mask_data
+from momlint.findings.masking.text import MASK
 from momlint.report import changes as routed
-from momlint.report.fact_changes import fact_as_json, fact_sentences, line_as_json, line_phrase
 from momlint.report.markdown import MOST
 from momlint.report.topology_changes import (
     changes_as_json,
     entry_sentence,
+    fact_as_json,
+    fact_sentences,
     failure_as_json,
     inline,
+    line_as_json,
+    line_phrase,
     promise_sentence,
     requirement_sentences,
 )
-from momlint.report.value_changes import value_as_json, value_sentences, without_secrets
 from momlint.report.wording import no_command
 
 #: At most this many brokers or filters are named in one phrase.
@@ -57,6 +63,8 @@ _VERBS = {
     "loop-fixed": "no longer loops between",
 }
 _CLIENT_VERBS = {"lost": "loses", "refused": "cannot use", "regranted": "has a new grant on", "gained": "gains"}
+
+_VALUE_VERBS = {"lost": "loses", "gained": "gains"}
 
 
 def text(review: Review) -> str:
@@ -465,3 +473,52 @@ def _flow_verdict(review: Review) -> str:
         if not is_immediate and review.colour is None and all(change.failure for change in flows):
             verdict += " only after a failure"
     return f"{verdict}. {caveat} the real changes may differ." if partial else f"{verdict}."
+
+
+def value_sentences(changes: Iterable[ValueChange]) -> Iterator[str]:
+    """Yield one sentence for the values of one field that a line gives to a destination, or takes from it."""
+    groups: dict[ValueChange, list[str]] = defaultdict(list)
+    for change in changes:
+        value = _shown(change)
+        groups[change._replace(value="")].append(value if isinstance(value, str) and value else json.dumps(value))
+    for change, values in groups.items():
+        listed_values = f"values such as {listed(values)}" if change.is_example else listed(values)
+        line = f"{change.line.file}:{change.line.number}{', old version' if change.line.is_old else ''}"
+        subject, source = _named(change.shown_destination), _named(change.shown_source)
+        yield f"{subject} {_VALUE_VERBS[change.kind]} {listed_values} in `{change.field}` from {source} ({line})"
+
+
+def _named(shown: str) -> str:
+    kind, _, name = shown.partition("/")
+    return f"the {kind} `{name}`"
+
+
+def value_as_json(change: ValueChange) -> dict[str, object]:
+    """Return a change as an object of ``diff --format json``."""
+    return {
+        "kind": change.kind,
+        "breaking": change.breaking,
+        "source": change.source,
+        "destination": change.destination,
+        "destination_name": change.shown_destination,
+        "field": change.field,
+        "value": _shown(change),
+        "example": change.is_example,
+        "file": change.line.file,
+        "line": change.line.number,
+        "version": "old" if change.line.is_old else "new",
+    }
+
+
+def _shown(change: ValueChange) -> object:
+    return without_secrets(json.loads(change.value), change.field.rpartition(".")[2])
+
+
+def without_secrets(value: object, key: str = "") -> object:
+    """Mask the parts of a JSON value whose keys show that they are secrets."""
+    if isinstance(value, dict):
+        return {name: without_secrets(item, name) for name, item in value.items()}
+    if isinstance(value, list):
+        return [without_secrets(item, key) for item in value]
+    setting = json.dumps({key: value}, ensure_ascii=False)
+    return value if mask(setting) == setting else MASK

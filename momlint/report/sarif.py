@@ -3,6 +3,12 @@
 GitHub rejects a run with more than 25,000 results and shows 5,000. The log therefore holds the `CAP` most severe
 results, and a notification counts the rest. It also limits the description of a rule, and the locations of a result.
 Fingerprints do not depend on line numbers.
+
+Compute `primaryLocationLineHash`, GitHub's fingerprint for the line of a SARIF result.
+
+The hash is a polynomial modulo 2^64 over 100 characters from the start of the line, without tabs and spaces. A number
+after a colon distinguishes lines with the same hash. GitHub's upload action computes the same value, except within the
+last 100 characters of a file that has no final line end.
 """
 
 from __future__ import annotations
@@ -11,7 +17,7 @@ import hashlib
 import json
 import os
 import re
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from functools import cache
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
@@ -22,7 +28,6 @@ from momlint.findings.masking import MASK, unmasked
 from momlint.findings.masking.understood import excerpt_lines
 from momlint.findings.wording import released
 from momlint.report.json import finding_object, requirement_object, verdict_object
-from momlint.report.line_hash import BLOCK, line_hashes
 from momlint.report.placing import with_stated_columns
 from momlint.report.requirements import worst_first
 from momlint.report.wording import by_severity, details
@@ -33,6 +38,7 @@ if TYPE_CHECKING:
     from momlint.findings.verdict import Verdict
     from momlint.report.options import RuleInfo
 
+
 #: The maximum number of results in a log, and of requirements in its verdict.
 CAP = 5000
 #: GitHub's limits for the characters of a description, and for the locations and the steps of one result.
@@ -42,6 +48,13 @@ ROOT = "%SRCROOT%"
 SCHEMA = "https://docs.oasis-open.org/sarif/sarif/v2.1.0/errata01/os/schemas/sarif-schema-2.1.0.json"
 
 _PROBLEM = {Severity.ERROR: "error", Severity.WARNING: "warning", Severity.NOTE: "recommendation"}
+
+#: The hash covers this many characters, and so at most this many lines.
+BLOCK = 100
+_MODULUS = 37
+_MASK = (1 << 64) - 1
+#: Marks the end of the file.
+_END = "\uffff"
 
 
 def omission_notice(report: Report) -> str | None:
@@ -278,3 +291,38 @@ def _covered(lines: Sequence[str], span: Span) -> str:
         taken[-1] = taken[-1][: span.end.column - 1]
     taken[0] = taken[0][span.start.column - 1 :]
     return " ".join(" ".join(taken).split())
+
+
+def line_hashes(lines: Sequence[str], wanted: Iterable[int]) -> dict[int, str]:
+    """Return the hash of each existing line in `wanted` (1-based). `lines` have no line ends."""
+    numbers = {number for number in wanted if 1 <= number <= len(lines)}
+    if not numbers:
+        return {}
+    bare = [line.replace(" ", "").replace("\t", "") for line in lines]
+    blocks: dict[str, int] = {}
+    result = {}
+    for number in range(1, max(numbers) + 1):
+        block = _block(bare, number - 1)
+        blocks[block] = blocks.get(block, 0) + 1
+        if number in numbers:
+            result[number] = f"{_hash(block):x}:{blocks[block]}"
+    return result
+
+
+def _block(bare: Sequence[str], start: int) -> str:
+    """Return up to 100 characters, starting at the line with index `start`."""
+    block = ""
+    for line in bare[start : start + BLOCK]:
+        block += line + "\n"
+        if len(block) >= BLOCK:
+            return block[:BLOCK]
+    return block + _END
+
+
+def _hash(block: str) -> int:
+    # GitHub's JavaScript code counts UTF-16 units and pads the block with zeros.
+    data = block.encode("utf-16-le", "surrogatepass")[: 2 * BLOCK].ljust(2 * BLOCK, b"\0")
+    value = 0
+    for offset in range(0, len(data), 2):
+        value = (value * _MODULUS + int.from_bytes(data[offset : offset + 2], "little")) & _MASK
+    return value

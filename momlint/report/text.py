@@ -17,9 +17,8 @@ from momlint.findings.verdict import Status
 from momlint.report import brief
 from momlint.report.causes import by_cause, cause_notes
 from momlint.report.closing import first_words, totals_line
-from momlint.report.folding import folded
 from momlint.report.placing import quotable
-from momlint.report.worded import PAGE_WIDTH, text_lines
+from momlint.report.worded import PAGE_WIDTH, folded, text_lines
 from momlint.report.wording import (
     affected_line,
     by_severity,

@@ -6,14 +6,15 @@ Proved: 1 topic is delivered in normal operation.                            out
   No message loops. z3 confirmed the result.                                 details
 You must set:                                                                lists
   Producers  `acks=all` for `orders` (the default since Kafka 3.0)
+
+Wrap long lines at spaces, so that a terminal does not break them inside a word.
 """
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final, NamedTuple
-
-from momlint.report.folding import folded
 
 #: Starts each line below the outcome or the title of a list.
 INDENT: Final = "  "
@@ -29,6 +30,13 @@ MAX_LABEL: Final = 24
 _MAX_DEPLOYMENT_NAME: Final = 60
 #: A CI runner reads a line that starts with one of these as a command.
 _COMMANDS: Final = ("::", "##")
+
+#: An ANSI colour code, which has no width.
+_COLOUR = re.compile(r"\x1b\[[0-9;]*m")
+#: A command or an option in backticks, or else a space between two words.
+_COMMAND_OR_SPACE = re.compile(r"(?<![^\s(])`[a-z-]+ [^`]*`|(?<=\S) (?=\S)")
+#: Any text in backticks, or else such a space.
+_NAME_OR_SPACE = re.compile(r"(?<![^\s(])`[^`]*`|(?<=\S) (?=\S)")
 
 
 class Item(NamedTuple):
@@ -117,3 +125,35 @@ def _wrapped(line: str, width: int | None, hang: int) -> str:
     wrapped = folded(line, width, hang, keeps_names=True)
     has_command = any(part.lstrip().startswith(_COMMANDS) for part in wrapped.split("\n")[1:])
     return line if has_command else wrapped
+
+
+def folded(line: str, width: int | None, hang: int, *, keeps_names: bool = False) -> str:
+    """Wrap `line` at `width` columns and indent continuation lines by `hang` spaces.
+
+    A `width` of None disables wrapping. Colour codes have no width. Long words and commands are never split.
+    With `keeps_names`, nor is any other text in backticks.
+    """
+    if width is None or _columns(line) <= width:
+        return line
+    first, *words = _words(line, _NAME_OR_SPACE if keeps_names else _COMMAND_OR_SPACE)
+    lines = [first]
+    for word in words:
+        if _columns(lines[-1]) + 1 + _columns(word) <= width:
+            lines[-1] += f" {word}"
+        else:
+            lines.append(" " * hang + word)
+    return "\n".join(lines)
+
+
+def _words(line: str, pattern: re.Pattern[str]) -> list[str]:
+    """Split a line at single spaces. A line break would end a pasted command, so each command stays whole."""
+    words, start = [], 0
+    for match in pattern.finditer(line):
+        if match[0] == " ":
+            words.append(line[start : match.start()])
+            start = match.end()
+    return [*words, line[start:]]
+
+
+def _columns(text: str) -> int:
+    return len(_COLOUR.sub("", text))

@@ -20,9 +20,9 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from momlint.base.phrasing import fields_of, phrase
 from momlint.findings import Draft, Place, RelatedDraft
-from momlint.model.topology.label_slips import SlipIndex
+from momlint.model.topology.label_typos import SlipIndex
 from momlint.model.topology.sections.selector_text import ATTRIBUTE
-from momlint.model.topology.short_forms.cell_spellings import folded, loose_forms, visible
+from momlint.model.topology.short_forms.cells import folded, loose_forms, visible
 from momlint.model.topology.written_nodes import label_place
 from momlint.source.yaml_nodes import MappingNode, Node, ScalarNode, SequenceNode
 

@@ -48,7 +48,7 @@ def empty_promises(
     topology = loaded.topology
     assert topology is not None
     if any(source.file not in loaded.kinds for source, _ in loaded.documents):
-        from momlint.model.topology.empty_values import find_empty_values
+        from momlint.model.topology.empty_requirements import find_empty_values
 
         yield from find_empty_values(loaded)
     if topology.topics or topology.tolerate or topology.takeover:

@@ -37,7 +37,7 @@ class Effect(enum.Flag):
     LINK = enum.auto()
     #: With `ROUTE`: it hides a broker or one of its resources, so it also matters where no link can be hidden.
     BROKER = enum.auto()
-    #: It hides no link, but may change a broker's servers, stores or users. See `momlint.deployments.relevance`.
+    #: It hides no link, but may change a broker's servers, stores or users. See `momlint.deployments.incomplete`.
     STORES = enum.auto()
     #: It may only add or change clients. The census names those that it leaves unread.
     CLIENTS = enum.auto()

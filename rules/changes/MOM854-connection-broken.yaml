@@ -5,7 +5,7 @@ severity: error
 since: "0.5.0"
 file: compose.yaml
 reported_by:
-  - deployments/changes/connections/reporting.py
+  - deployments/changes/connections/rule.py
 traits:
   reports_one_sided_change: true
 verdict:

@@ -7,56 +7,44 @@ reported_by:
   - model/formulas/reading.py
   - model/recovery/csv.py
   - model/recovery/read.py
-  - model/topology/alike_includes.py
   - model/topology/includes.py
   - model/topology/invalid_filters.py
   - model/topology/load.py
   - model/topology/requirements/dividing.py
   - model/topology/requirements/required_messages.py
-  - model/topology/resolution/backlogs.py
   - model/topology/resolution/bridged.py
   - model/topology/resolution/brokers.py
   - model/topology/resolution/clients.py
   - model/topology/resolution/cluster_keys.py
-  - model/topology/resolution/discovered_meshes.py
-  - model/topology/resolution/fields.py
   - model/topology/resolution/filter_copies.py
-  - model/topology/resolution/idle.py
-  - model/topology/resolution/kinds.py
-  - model/topology/resolution/labelled_groups.py
-  - model/topology/resolution/latency.py
+  - model/topology/resolution/link_kinds.py
   - model/topology/resolution/links.py
   - model/topology/resolution/overlaps.py
   - model/topology/resolution/recovery.py
-  - model/topology/resolution/requirements.py
   - model/topology/resolution/resolve.py
   - model/topology/resolution/route_patterns.py
   - model/topology/resolution/scenarios.py
+  - model/topology/resolution/specs.py
   - model/topology/resolution/tables.py
   - model/topology/resolution/tolerate.py
   - model/topology/resolution/topics.py
-  - model/topology/resolution/unknown.py
-  - model/topology/resolution/wildcards.py
+  - model/topology/resolution/unknown_names.py
+  - model/topology/resolution/unused_keys.py
+  - model/topology/short_forms/broker_lists.py
   - model/topology/short_forms/broker_ranges.py
   - model/topology/short_forms/detecting.py
   - model/topology/short_forms/expansion.py
   - model/topology/short_forms/failover_selectors.py
-  - model/topology/short_forms/fleets.py
-  - model/topology/short_forms/link_overrides.py
   - model/topology/short_forms/link_selectors.py
   - model/topology/short_forms/members.py
-  - model/topology/short_forms/neighbours.py
   - model/topology/short_forms/ranges.py
-  - model/topology/short_forms/row_columns.py
-  - model/topology/short_forms/row_conditions.py
-  - model/topology/short_forms/row_order.py
   - model/topology/short_forms/row_selectors.py
   - model/topology/short_forms/row_tables.py
   - model/topology/short_forms/row_values.py
   - model/topology/short_forms/shapes.py
-  - model/topology/short_forms/topics.py
-  - model/topology/validation/mistaken_sections.py
+  - model/topology/short_forms/topic_selectors.py
   - model/topology/validation/mistakes.py
+  - model/topology/validation/valid_keys.py
   - model/topology/validation/validate.py
   - readers/inputs/topology_files/facts.py
   - rules/content.py

@@ -5,11 +5,11 @@ severity: error
 since: "0.1.0"
 reported_by:
   - model/recovery/csv.py
-  - model/topology/resolution/unknown.py
+  - model/topology/resolution/unknown_names.py
+  - model/topology/short_forms/cell_typos.py
   - model/topology/short_forms/expansion.py
-  - model/topology/short_forms/fleets.py
-  - model/topology/short_forms/row_misses.py
-  - model/topology/short_forms/row_references.py
+  - model/topology/short_forms/topic_selectors.py
+  - model/topology/short_forms/unknown_cells.py
   - readers/inputs/topology_files/facts.py
 traits:
   reports_undeclared_name: true

@@ -5,7 +5,7 @@ severity: error
 since: "0.1.0"
 reported_by:
   - model/topology/resolution/scenarios.py
-  - model/topology/resolution/unknown.py
+  - model/topology/resolution/unknown_names.py
 traits:
   reports_undeclared_name: true
   invalidates_correction: true

@@ -4,9 +4,9 @@ title: A row or a label may not mean what momlint reads
 severity: warning
 since: "0.7.0"
 reported_by:
-  - model/topology/short_forms/row_conditions.py
-  - model/topology/short_forms/row_doubts.py
-  - model/topology/short_forms/row_misses.py
+  - model/topology/short_forms/cell_typos.py
+  - model/topology/short_forms/row_tables.py
+  - model/topology/short_forms/row_values.py
   - rules/labels.py
 traits:
   reports_undeclared_name: true

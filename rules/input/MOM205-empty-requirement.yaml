@@ -4,7 +4,7 @@ title: A requirement selects nothing to check
 severity: warning
 since: "0.6.0"
 reported_by:
-  - model/topology/empty_values.py
+  - model/topology/empty_requirements.py
   - model/topology/short_forms/empty_entries.py
   - rules/labels.py
   - rules/premises.py

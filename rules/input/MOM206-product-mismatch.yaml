@@ -5,9 +5,8 @@ severity: error
 since: "0.6.0"
 reported_by:
   - model/topology/resolution/competing_readers.py
-  - model/topology/resolution/kinds.py
-  - model/topology/resolution/products.py
-  - model/topology/resolution/shared_queues.py
+  - model/topology/resolution/link_kinds.py
+  - model/topology/resolution/routing.py
   - model/topology/resolution/streams.py
   - readers/products/nats/designs.py
   - rules/bridged/loops/leaf_nodes.py

@@ -7,10 +7,10 @@ file: mosquitto.conf
 reported_by:
   - model/topology/resolution/clients.py
   - model/topology/resolution/filter_copies.py
-  - model/topology/resolution/labelled_groups.py
   - model/topology/resolution/overlaps.py
-  - model/topology/resolution/requirements.py
   - model/topology/resolution/scenarios.py
+  - model/topology/resolution/specs.py
+  - model/topology/resolution/tolerate.py
   - model/topology/resolution/topics.py
   - plan/nats/plan.py
   - prove/bridged/durability/outages.py

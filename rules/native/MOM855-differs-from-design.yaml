@@ -5,20 +5,16 @@ severity: error
 since: "0.6.0"
 reported_by:
   - checking/written_folders.py
-  - deployments/designs/brokers.py
+  - deployments/designs/checking.py
   - deployments/designs/clusters.py
   - deployments/designs/compose.py
   - deployments/designs/context.py
-  - deployments/designs/contradicted.py
-  - deployments/designs/missing_stores.py
-  - deployments/designs/origin_denials.py
   - deployments/designs/overrides.py
-  - deployments/designs/pinned_zones.py
   - deployments/designs/products/kafka.py
   - deployments/designs/products/mosquitto.py
   - deployments/designs/products/rabbitmq.py
+  - deployments/designs/required_settings.py
   - deployments/designs/streams.py
-  - deployments/designs/waiting_job.py
 traits:
   compares_with_design: true
 verdict:

@@ -5,9 +5,9 @@ severity: warning
 since: "0.6.0"
 reported_by:
   - deployments/designs/compose.py
+  - deployments/designs/link_settings.py
   - deployments/designs/links.py
   - deployments/designs/overrides.py
-  - deployments/designs/settings.py
   - run/inputs.py
 traits:
   compares_with_design: true

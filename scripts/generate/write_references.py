@@ -17,8 +17,7 @@ import typer
 from momlint.cli.app import app
 from momlint.cli.commands.help_pages import argument_usage, is_argument
 from momlint.cli.information.schema import schema_of
-from momlint.model.topology.keys.reference import TopologyKey
-from momlint.model.topology.keys.wording import describe_values, meaning_of
+from momlint.model.topology.key_reference import TopologyKey, describe_values, meaning_of
 from momlint.model.topology.sections.protocol_keys import CORE_KEYS
 from momlint.report.assumptions import known_conditions
 from momlint.run import settings

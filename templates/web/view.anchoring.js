@@ -1,4 +1,4 @@
-// Arrange a selection of an overview on top of the opening picture, by the rules of momlint/tools/view/anchoring.py.
+// Arrange a selection of an overview on top of the opening picture, by the rules of momlint/tools/view/arranging.py.
 
 const ANCHOR = { gap: 16, linkedGap: 46, alongCost: 3, offScreen: 200, pull: 0.15, margin: 24, screen: { width: 952, height: 512 } };
 const FRAME_MARGINS = { site: 26, team: 10 };

@@ -6,7 +6,7 @@ import pytest
 
 import momlint
 from momlint.cli import main
-from momlint.model.topology.label_slips import SlipIndex
+from momlint.model.topology.label_typos import SlipIndex
 
 pytestmark = pytest.mark.usefixtures("empty_folder")
 

@@ -24,7 +24,7 @@ _OTHER_CALLS = {
     "collect codes": ("add", "frozenset", "fromkeys", "sorted", "update"),
 }
 #: These modules only handle the findings of others, or have codes in their examples.
-_OTHER_MODULES = ("findings/wording.py", "tools/fixing/", "model/topology/keys/examples.py")
+_OTHER_MODULES = ("findings/wording.py", "tools/fixing/", "model/topology/key_reference.py")
 #: A code passes through these expressions on its way to the one that uses it.
 _CARRIERS = (ast.IfExp, ast.Tuple, ast.Set, ast.List, ast.BoolOp, ast.BinOp, ast.Starred, ast.keyword)
 

@@ -11,8 +11,8 @@ import z3
 
 from momlint.checking import Options
 from momlint.tools.fixing.fixer import Fixer
+from momlint.tools.view.counterexamples import faults_in
 from momlint.tools.view.gathering import gather
-from momlint.tools.view.showing import faults_in
 from tests.reference.routed import NORMAL, REFUTING, RoutedNetwork, Scenario
 from tests.reference.routed_generator import edited, elements_of, sound_topology
 from tests.reference.routed_series import text_of, without_root_causes

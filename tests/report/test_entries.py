@@ -7,8 +7,8 @@ import pytest
 import momlint
 from momlint.base.name_groups import NameGroups
 from momlint.findings.settings import Setting, SettingScope
-from momlint.report.conditions import CONDITIONS
-from momlint.report.limits import LIMITS
+from momlint.report.assumptions import CONDITIONS
+from momlint.report.not_covered import LIMITS
 from momlint.report.text import render
 from tests.report.designs import FLEET, KAFKA
 from tests.support.verdicts import items_under, unwrapped, verdict_in

@@ -19,7 +19,7 @@ from momlint.findings import Affected, Finding, Related, Report, Severity, Witne
 from momlint.findings.catalogue import load_rules
 from momlint.report import FORMATS, concise, github, gitlab, junit, markdown, render, sarif
 from momlint.report import json as json_report
-from momlint.report.line_hash import line_hashes
+from momlint.report.sarif import line_hashes
 from momlint.report.schema import json_schema as report_schema
 from tests.report.sample import BLACK_HOLE, ISOLATED, SINGLE_POINT, report, span
 from tests.support.verdicts import without_engines

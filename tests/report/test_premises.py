@@ -5,8 +5,7 @@ from collections import Counter
 
 import pytest
 
-from momlint.report.conditions import CLIENT_CONDITIONS, CONDITIONS, LINK_CONDITIONS
-from momlint.report.premises import UNSTATED
+from momlint.report.assumptions import CLIENT_CONDITIONS, CONDITIONS, LINK_CONDITIONS, UNSTATED
 from tests.support import repositories
 from tests.support.promises import KAFKA
 
@@ -150,7 +149,9 @@ def test_each_condition_has_a_test_or_a_reason():
             assert hasattr(importlib.import_module(f"tests.{module}"), f"test_{test}")
             names += conditions.split()
     expected = Counter([*CONDITIONS, *LINK_CONDITIONS, *CLIENT_CONDITIONS])
-    assert Counter(names) == expected, "give each new condition a test here, or a reason in `momlint.report.premises`"
+    assert Counter(names) == expected, (
+        "give each new condition a test here, or a reason in `momlint.report.assumptions`"
+    )
 
 
 @pytest.mark.usefixtures("repository")

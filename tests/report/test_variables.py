@@ -8,7 +8,7 @@ import momlint
 from momlint.findings.guarantees import Variables
 from momlint.findings.settings import Setting, SettingScope
 from momlint.report import render
-from momlint.report.variables import SettingJoiner
+from momlint.report.settings import SettingJoiner
 from tests.support import repositories
 from tests.support.promises import VANS
 from tests.support.verdicts import items_under

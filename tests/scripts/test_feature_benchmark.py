@@ -5,8 +5,8 @@ import pytest
 import momlint
 from bench.topologies.bench_features import EXEMPT_KEYS, FEATURES, FLEETS, fleet_with, save
 from momlint.model.topology.model import TopicEntry
-from momlint.model.topology.sections.failures_model import FailuresEntry, TolerateEntry
-from momlint.model.topology.sections.link_model import ChoiceEntry, FilterEntry, LinkEntry
+from momlint.model.topology.sections.failures import FailuresEntry, TolerateEntry
+from momlint.model.topology.sections.links import ChoiceEntry, FilterEntry, LinkEntry
 from momlint.model.topology.sections.protocol_keys import BRIDGED_KEYS, ROUTED_KEYS
 from momlint.prove.bridged.failures import tolerated_failures
 

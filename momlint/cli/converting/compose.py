@@ -19,8 +19,7 @@ from momlint.checking.pipeline import report_on
 from momlint.cli import exits, topologies
 from momlint.cli.console import Progress, columns, write
 from momlint.cli.outputs import ReportStyle, render_report
-from momlint.deployments.plans.comparison import Change, with_effect
-from momlint.deployments.plans.items import Effect
+from momlint.deployments.plans.comparison import Change, Effect, with_effect
 from momlint.findings import Finding, Position, Report, Severity, Span
 from momlint.findings.masking import mask, mask_lines
 from momlint.findings.masking.lengths import before_masks, shortened_line
@@ -42,15 +41,12 @@ from momlint.report.worded import ASSUMED, NOT_COVERED, PAGE_WIDTH, Item, Titled
 from momlint.report.wording import location, place, shown_verdict
 from momlint.run.checking import Run
 from momlint.run.options import ReadingOptions
-from momlint.tools.compose import alone
-from momlint.tools.compose.blame import blamed_line
-from momlint.tools.compose.confirming import Confirmation, check_files
-from momlint.tools.compose.edits import Edits, find_edits
-from momlint.tools.compose.folder import Conflicts, Folder
-from momlint.tools.compose.next_start import next_start
+from momlint.tools.compose import opening
+from momlint.tools.compose.confirming import Confirmation, blamed_line, check_files
+from momlint.tools.compose.folder import Conflicts, Edits, Folder, find_edits
 from momlint.tools.compose.owner import mounted_owner_files, require_own_folder
 from momlint.tools.compose.project import OVERRIDE_FILE, SECRETS_FOLDER, Project, Refused
-from momlint.tools.compose.rendering import Edited, Rendering, rendering_of
+from momlint.tools.compose.rendering import Edited, Rendering, next_start, rendering_of
 from momlint.tools.compose.secret_files import SecretsUpdate, secrets_update, write_secrets
 
 _STYLE: Final = ReportStyle("text", fail_on="error", notes="brief", shows_advice=True, policies=())
@@ -154,7 +150,7 @@ def _chosen_design(run: Run, path: str, name: str | None) -> Opened:
     units = []
     for file in files:
         try:
-            units.append(alone.open_alone(file, run.options))
+            units.append(opening.open_alone(file, run.options))
         except OSError as error:
             raise UsageError(phrase("input-failed", file=file, why=reason(error))) from error
     units = without_included(units)
@@ -188,10 +184,10 @@ def _require_writable_size(opened: Opened) -> None:
             continue
         members = loaded.origins.members
         servers = len(loaded.topology.brokers) - len(members) + sum(map(len, members.values()))
-        if servers > alone.MAX_SERVERS:
-            raise alone.too_large(loaded.source.file, f"{alone.MAX_SERVERS:,} servers")
-        if len(loaded.topology.topics) > alone.MAX_TOPICS:
-            raise alone.too_large(loaded.source.file, f"{alone.MAX_TOPICS:,} topics")
+        if servers > opening.MAX_SERVERS:
+            raise opening.too_large(loaded.source.file, f"{opening.MAX_SERVERS:,} servers")
+        if len(loaded.topology.topics) > opening.MAX_TOPICS:
+            raise opening.too_large(loaded.source.file, f"{opening.MAX_TOPICS:,} topics")
 
 
 class Written(NamedTuple):

@@ -23,7 +23,7 @@ from xml.etree.ElementTree import Element
 from xml.parsers import expat
 
 from momlint.base.errors import UsageError
-from momlint.model.topology.masking import masked_names
+from momlint.model.topology.export import masked_names
 from momlint.source.quoting import masked_yaml_name, yaml_name
 
 if TYPE_CHECKING:

@@ -20,8 +20,7 @@ from momlint.cli import exits, topologies
 from momlint.cli.console import complain, read_stdin, refuse_input, write
 from momlint.findings.masking import mask_problem
 from momlint.findings.masking.lengths import before_masks
-from momlint.findings.masking.understood import excerpt_lines
-from momlint.findings.masking.unread import texts_of
+from momlint.findings.masking.understood import excerpt_lines, texts_of
 from momlint.model.facts.durability import worst
 from momlint.model.facts.forwarding import FORWARDING, LINK_KINDS, LINK_READERS, KindName
 from momlint.model.network.designed import DesignedLink

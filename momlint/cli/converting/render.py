@@ -38,7 +38,7 @@ from momlint.base.errors import UsageError
 from momlint.cli import exits, topologies
 from momlint.cli.console import complain, write
 from momlint.findings.masking import mask
-from momlint.model.topology.masking import masked_topology
+from momlint.model.topology.export import masked_topology
 from momlint.model.topology.service_levels import has_service_levels
 from momlint.model.topology.uplinks import needs_each_uplink
 from momlint.run import settings
@@ -102,7 +102,7 @@ def _text(loaded: LoadedTopology, topology: Topology, arguments: RenderArguments
     if arguments.to == "cub":
         return _cub(loaded)
     if arguments.to == "yaml":
-        from momlint.model.topology.long_form import long_form
+        from momlint.model.topology.export import long_form
         from momlint.source.quoting import masked_yaml_name
 
         return long_form(loaded, masked_yaml_name)

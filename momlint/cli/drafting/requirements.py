@@ -38,14 +38,14 @@ from momlint.cli.drafting.failures import (
     with_survivors,
 )
 from momlint.cli.drafting.queues import with_bound_queues, with_forwarded_queues
-from momlint.deployments.counts import census_of
+from momlint.deployments.claims import census_of
 from momlint.findings import Report
 from momlint.findings.census import CensusEntry, WorkloadRole
 from momlint.findings.masking import mask
 from momlint.findings.verdict import State, Status
 from momlint.model.network.content import ContentNetwork, Path, Sample, has_fallback, passage_of
-from momlint.model.network.declared import coverage_of
 from momlint.model.network.lowering import Lowered
+from momlint.model.network.managed_services import coverage_of
 from momlint.model.network.network import Link
 from momlint.model.network.publishing import ReservedTopics
 from momlint.model.opened import Opened
@@ -57,7 +57,7 @@ from momlint.readers.inputs.lookup import deployments_at, named_by
 from momlint.readers.inputs.topology_files.description import documents_of
 from momlint.readers.inputs.topology_files.facts import is_design
 from momlint.readers.products.mqtt.samples import SAMPLE
-from momlint.report.census import unchecked_lines
+from momlint.report.not_covered import unchecked_lines
 from momlint.run.checking import Run
 from momlint.run.options import ReadingOptions
 from momlint.source.placeholders import find_placeholders

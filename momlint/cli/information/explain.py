@@ -17,7 +17,7 @@ from momlint.run.settings import did_you_mean
 
 if TYPE_CHECKING:
     from momlint.findings.catalogue import Rule
-    from momlint.model.topology.keys.reference import TopologyKey
+    from momlint.model.topology.key_reference import TopologyKey
 
 #: Lines longer than this are hard to read, however wide the terminal is.
 _WIDEST = 100
@@ -55,7 +55,7 @@ def explain(name: str, rules: Sequence[Rule], width: int) -> str:
     rule = _find(wanted, others)
     if rule is not None:
         return page(rule, width)
-    from momlint.model.topology.keys.reference import all_keys, find_keys
+    from momlint.model.topology.key_reference import all_keys, find_keys
 
     if keys := find_keys(wanted):
         return _keys_page(wanted, keys, width)

@@ -19,19 +19,18 @@ from momlint.base.phrasing import counted, joined, listed
 from momlint.cli import exits
 from momlint.cli.console import complain, read_stdin, write
 from momlint.cli.outputs import note_printer
-from momlint.deployments.counts import census_of
+from momlint.deployments.claims import census_of
 from momlint.findings import Place
 from momlint.findings.census import CensusEntry, in_order
 from momlint.findings.masking import mask, mask_data
 from momlint.findings.verdict import Coverage, Standing, total_coverage
 from momlint.model.network.content import passage_of
-from momlint.model.network.declared import coverage_of, self_links
+from momlint.model.network.managed_services import coverage_of, self_links
 from momlint.model.opened import Opened, real_location
 from momlint.model.topology import LoadedTopology, Topic
 from momlint.model.topology.written_entries import WrittenEntry, server_entries, topic_label, written_entries
-from momlint.report.census import entry_object
 from momlint.report.counts import PRODUCT_WORDS
-from momlint.report.link_coverage import OMISSIONS
+from momlint.report.not_covered import OMISSIONS, entry_object
 from momlint.rules.guarantees import counted_links
 from momlint.run import settings
 from momlint.run.checking import Run, open_units

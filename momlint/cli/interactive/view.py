@@ -85,8 +85,7 @@ def view(arguments: Arguments, drawing: Drawing | None, fail: Sequence[str] = ()
         piped[options.stdin_name] = read_stdin(options.max_bytes)
     from momlint.tools.view.gathering import PageOptions, gather
     from momlint.tools.view.image import svg
-    from momlint.tools.view.page import page
-    from momlint.tools.view.titles import title_of
+    from momlint.tools.view.page import page, title_of
 
     wanted: tuple[tuple[str, str], ...] = ()
     if drawing is not None and drawing.source is not None and drawing.dest is not None:

@@ -17,7 +17,7 @@ from momlint.model.network.content import ANY_MESSAGE, ContentNetwork, Path, has
 from momlint.model.network.locations import At
 from momlint.model.network.model import Cause, Ruling
 from momlint.model.network.network import Link
-from momlint.report.value_changes import without_secrets
+from momlint.report.review import without_secrets
 from momlint.source.node_names import NodeNames
 from momlint.tools.flow.topology import SourceLine
 

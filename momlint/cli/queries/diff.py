@@ -60,8 +60,7 @@ from momlint.run.checking import Opener
 from momlint.run.options import ReadingOptions, comparison_arguments_of
 from momlint.source.revisions.git import Revision, relative_name
 from momlint.source.workspace import ReadTimeout, Workspace, attempt
-from momlint.tools.diff.fact_lines import FactLines
-from momlint.tools.diff.fact_review import FactReview
+from momlint.tools.diff.facts import FactLines, FactReview
 from momlint.tools.diff.matching import RepositoryVersion, match
 from momlint.tools.diff.review import related, review
 from momlint.tools.flow.topology import OpenedTopology, topologies_of, unread_input

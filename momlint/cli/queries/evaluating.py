@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from momlint.checking import Options, report_on
 from momlint.findings.baseline import Baseline
 from momlint.source.garbage_collector import collector_paused
-from momlint.tools.flow.evaluation import Evaluation, evaluation_of
+from momlint.tools.flow.topology import Evaluation, evaluation_of
 
 if TYPE_CHECKING:
     from momlint.findings import Report

@@ -1,37 +1,45 @@
 """Compares the sizes of a design's clusters, and the copies that its topics state, with the deployed ones.
 
 A *voter* is a member of the quorum.
+
+Compares the sites and zones of a topology file's clusters with the zones to which Kubernetes pins their pods.
+
+A proof about ``sites`` takes each server's site from the file. If the manifests pin a standby cluster to a zone of the
+primary's site, the loss of that site takes both.
+
+Finds the topics and queues that an entry with ``replicas`` needs, and that the brokers' files lack.
 """
 
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from functools import cached_property
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.answers.bridged.stores import stores_of_entries
 from momlint.base.compound_names import misspells
 from momlint.base.errors import TooLarge
-from momlint.base.phrasing import counted, phrase, reworded
+from momlint.base.phrasing import counted, listed, phrase, reworded
 from momlint.deployments.designs.context import DIFFERS, Difference, Sides, store_difference
-from momlint.deployments.designs.missing_stores import MissingStores
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.findings.verdict import Limit
 from momlint.model.bridged.network import net_of
 from momlint.model.bridged.requirements import requirements_of
 from momlint.model.bridged.stores import published_name
 from momlint.model.facts.stores import StoreSetting, replica_count
-from momlint.model.topology.covering import TopicIndex, covers
+from momlint.model.topology.covering import TopicIndex, covers, overlap
 from momlint.model.topology.resolution.designed_members import namesakes_in
 from momlint.model.written_files import KAFKA_JOB
 from momlint.prove.bridged.stores.routes import RouteFinder
+from momlint.prove.stores.domains import pinned_domains
 from momlint.readers.products.kafka.clustering.mirrored_topics import REMOTE_TOPIC
 
 if TYPE_CHECKING:
-    from momlint.model.facts.stores import Cluster, Location, Store
+    from momlint.model.facts.stores import Cluster, Location, Pin, Store
     from momlint.model.topology.resolved import Topic
     from momlint.model.topology.written_members import WrittenMember
+    from momlint.prove.bridged.stores.routes import RouteEnds
 
 
 class ClusterComparison:
@@ -240,3 +248,226 @@ def _may_get_other_numbers(cluster: Cluster, store: Store) -> bool:
     if default is None or not (cluster.creates_topics and store.is_topic):
         return False
     return (default.copies, default.needs) != (store.copies, store.needs)
+
+
+class _PinnedCluster(NamedTuple):
+    """A cluster with the number of its written servers at each site, and the zones that each pinned pod may use."""
+
+    name: str
+    place: Place
+    sites: Counter[str]
+    cluster: Cluster
+    zones: dict[str, frozenset[str]]
+
+
+def misplaced_clusters(sides: Sides) -> Iterator[Difference]:
+    """Yield a difference for each cluster whose pods may run at another site than the file gives them."""
+    if not (sides.topology.colours or any(group.noun == "site" for group in sides.topology.groups)):
+        return
+    clusters = [*_pinned_clusters(sides)]
+    sites_of = _written_sites(sides)
+    for pinned in clusters:
+        zones = sorted(frozenset().union(*pinned.zones.values()))
+        for zone in zones:
+            if zone in sites_of and _is_misplaced(pinned, zone, sites_of):
+                yield _difference(sides, pinned, zone, sorted(sites_of[zone]))
+                break
+        else:
+            # A zone that the file does not name lies at the site of the first cluster that uses it.
+            for zone in zones:
+                sites_of.setdefault(zone, set(pinned.sites))
+
+
+def empty_zones(sides: Sides) -> Iterator[Difference]:
+    """Yield a difference for each cluster whose pods are pinned to only some of the zones that the design gives it."""
+    if (tolerate := sides.topology.tolerate) is None or "zones" not in tolerate.domain_counts:
+        return
+    cluster_at = {node: cluster for cluster in sides.topology.clusters for node in cluster.nodes}
+    clusters = {
+        written.name: cluster_at.get(sides.topology.brokers[broker].id)
+        for broker, written in sides.design.brokers.items()
+    }
+    for name, members in sides.loaded.origins.members.items():
+        cluster = clusters.get(name)
+        # A missing server is a difference of its own.
+        if cluster is None or len(pinned := pinned_domains(cluster, "zone")) != len(members):
+            continue
+        designed = {member.entry.zone for member in members if member.entry.zone}
+        used = frozenset().union(*pinned.values())
+        if len(pinned) == len(cluster.members) and used < designed:
+            zone = min(designed - used)
+            draft = Draft(
+                DIFFERS,
+                sides.topology.place.at_setting(_pin_meant_for(cluster, zone).location),
+                phrase("design-empty-zone", name=name, zone=zone),
+                f"pin servers to `{zone}`, and first move any data that is on a zonal volume; or change the design",
+                related=[RelatedDraft(members[0].place.below("zone"), "designed here")],
+                label="differs from the design",
+                data={"broker": name, "key": "zone"},
+            )
+            yield Difference(draft, keys=(("site", name),))
+
+
+def _pin_meant_for(cluster: Cluster, zone: str) -> Pin:
+    """Return the pin of the members that are named after a zone, or else the last pin that repeats another."""
+    assert cluster.placement is not None
+    pins = [pin for pin in cluster.placement.pins if pin.domain == "zone"]
+    uses = Counter(pin.values for pin in pins)
+    return max(reversed(pins), key=lambda pin: (any(f"-{zone}-" in name for name in pin.members), uses[pin.values]))
+
+
+def _pinned_clusters(sides: Sides) -> Iterator[_PinnedCluster]:
+    cluster_at = {node: cluster for cluster in sides.topology.clusters for node in cluster.nodes}
+    seen = set()
+    for broker, (name, place, entry) in sides.design.brokers.items():
+        cluster = cluster_at.get(sides.topology.brokers[broker].id)
+        if cluster is None or cluster.name in seen or not (zones := pinned_domains(cluster, "zone")):
+            continue
+        seen.add(cluster.name)
+        if members := sides.loaded.origins.members.get(name):
+            sites = Counter(member.entry.site for member in members if member.entry.site)
+        else:
+            sites = Counter({entry.site: len(cluster.members)} if entry and entry.site else {})
+        if sites:
+            yield _PinnedCluster(name, members[0].place if members else place, sites, cluster, zones)
+
+
+def _written_sites(sides: Sides) -> dict[str, set[str]]:
+    """Return the sites of each zone that the file names."""
+    entries = [written.entry for written in sides.design.brokers.values() if written.entry]
+    entries += (member.entry for members in sides.loaded.origins.members.values() for member in members)
+    sites = defaultdict(set)
+    for entry in entries:
+        if entry.zone and entry.site:
+            sites[entry.zone].add(entry.site)
+    return sites
+
+
+def _is_misplaced(pinned: _PinnedCluster, zone: str, sites_of: dict[str, set[str]]) -> bool:
+    """Return whether a zone lies at none of a cluster's sites, or at one that gets more pods than it should have."""
+    sites = sites_of[zone]
+    if sites.isdisjoint(pinned.sites):
+        return True
+    confined = sum(all(sites_of.get(other) == sites for other in zones) for zones in pinned.zones.values())
+    return not sites.issuperset(pinned.sites) and confined > sum(pinned.sites[site] for site in sites)
+
+
+def _difference(sides: Sides, pinned: _PinnedCluster, zone: str, sites: list[str]) -> Difference:
+    assert pinned.cluster.placement is not None
+    pin = next(pin for pin in pinned.cluster.placement.pins if pin.domain == "zone" and zone in pin.values)
+    own = listed(sorted(pinned.sites))
+    draft = Draft(
+        DIFFERS,
+        sides.topology.place.at_setting(pin.location),
+        phrase("design-pinned-to-other-site", name=pinned.name, zone=zone, found=listed(sites), wanted=own),
+        "pin each pod to a zone of its own site, and first move any data that is on a zonal volume; "
+        f"or correct the `site` and `zone` of `{pinned.name}`",
+        related=[RelatedDraft(pinned.place.below("site"), "designed here")],
+        label="differs from the design",
+        data={"broker": pinned.name, "key": "site"},
+    )
+    return Difference(draft, keys=(("site", pinned.name),))
+
+
+class MissingStores:
+    """Looks for them in the designed clusters of one topology."""
+
+    def __init__(self, sides: Sides) -> None:
+        self._sides = sides
+        self._topology = sides.topology
+
+    def of(self, route: RouteEnds, found: Sequence[tuple[Cluster, Store]]) -> Iterator[Difference]:
+        """Yield a difference for each cluster that needs a store for an entry, and has none among those `found`."""
+        topic = route.requirement.topic
+        if not (topic.replicas and self._sides.is_complete) or topic.incomplete or topic.clients or topic.queues:
+            return
+        if self._topology.syntax_facts.has_topic_logs:
+            yield from self.topics(route)
+        elif self._topology.syntax_facts.has_exchanges:
+            for cluster in self._clusters(route.subscribers):
+                # A subscriber may declare its own queue. Only a single node decides the replicas of that queue.
+                own = cluster.subscriber_store
+                if (own and own.copies) or not (self._has_no_clients(cluster) and self._has_declarations(cluster)):
+                    continue
+                queues = [store for holder, store in found if holder.name == cluster.name]
+                if not queues:
+                    yield self._difference(topic, cluster, "queue", "declare a quorum queue and bind it")
+                elif len(queues) == 1:  # Several queues divide the topics that are in use among them.
+                    yield from self._narrow_binding(topic, cluster, queues[0])
+
+    def _narrow_binding(self, topic: Topic, cluster: Cluster, queue: Store) -> Iterator[Difference]:
+        """Yield a difference if the only queue of an entry is bound to just a part of its topics."""
+        inlet = self._sides.joined.inlets.get((queue.node, queue.name))
+        if inlet is None or inlet.broker != queue.node or inlet.conditional or not inlet.locations or topic.arrives_as:
+            return
+        example = ".".join("x" if word in ("*", "#") else word for word in topic.filter.split("."))
+        bindings = dict(zip((text for text, _ in inlet.filters), inlet.locations, strict=True))
+        narrow = [at for text, at in bindings.items() if overlap(text, topic.filter, "amqp")]
+        if not narrow or any(covers(text, example, "amqp") for text in bindings):
+            return
+        draft = Draft(
+            DIFFERS,
+            topic.place.at_setting(narrow[0]),
+            phrase(
+                "design-narrow-binding", queue=queue.name, cluster=cluster.name, topic=topic.filter, example=example
+            ),
+            "widen the binding, or narrow the entry in the design",
+            related=[RelatedDraft(topic.place.key, "designed here")],
+            label="differs from the design",
+            data={"broker": cluster.name, "store": queue.name, "topic": example},
+        )
+        yield Difference(draft, keys=(("binding", narrow[0]),), topics=(topic.name,))
+
+    def topics(self, route: RouteEnds) -> Iterator[Difference]:
+        """Yield the Kafka clusters that neither declare nor create the topic of their publishers."""
+        topic = route.requirement.topic
+        if topic.is_filter or topic.incomplete or topic.clients or not self._sides.is_complete:
+            return
+        for broker in route.publishers:
+            cluster = self._kafka_clusters.get(self._topology.brokers[broker].id)
+            # Without any declared topic or any job that could declare one, they are all declared elsewhere.
+            if cluster is None or cluster.creates_topics or (not cluster.stores and self._has_no_clients(cluster)):
+                continue
+            if not any(store.is_topic and covers(store.name, topic.filter, "kafka") for store in cluster.stores):
+                yield self._difference(topic, cluster, "topic", "create the topic")
+
+    @cached_property
+    def _kafka_clusters(self) -> dict[str, Cluster]:
+        return {node: cluster for cluster in self._topology.clusters if cluster.is_size_known for node in cluster.nodes}
+
+    @cached_property
+    def _cluster_at(self) -> dict[str, Cluster]:
+        """Return the designed clusters by their names, and by those of their brokers."""
+        clusters = [
+            cluster for cluster in self._topology.clusters if cluster.name in self._sides.loaded.origins.members
+        ]
+        return {name: cluster for cluster in clusters for name in (cluster.name, *cluster.nodes)}
+
+    def _clusters(self, brokers: Iterable[int]) -> list[Cluster]:
+        """Return the designed clusters of some brokers."""
+        clusters = filter(None, (self._cluster_at.get(self._topology.brokers[broker].id) for broker in brokers))
+        return [*{cluster.name: cluster for cluster in clusters}.values()]
+
+    def _has_declarations(self, cluster: Cluster) -> bool:
+        """Return whether the files declare a queue or an exchange. Otherwise, they are all declared elsewhere."""
+        brokers = self._topology.brokers
+        owners = (owner for broker, (owner, _) in self._sides.nodes.items() if brokers[broker].id in cluster.nodes)
+        return any(owner.settings.declares_objects for owner in owners)
+
+    def _has_no_clients(self, cluster: Cluster) -> bool:
+        """Return whether the deployment has no application that could create a store in a cluster."""
+        return not any(hop.node in cluster.nodes and not hop.is_observer for hop in self._topology.client_hops)
+
+    def _difference(self, topic: Topic, cluster: Cluster, noun: str, advice: str) -> Difference:
+        stated = topic.place.below("replicas") if topic.replicas else topic.place.key
+        instead = "remove `replicas`" if topic.replicas else "name its publisher"
+        draft = Draft(
+            DIFFERS,
+            stated,
+            phrase("design-missing-store", cluster=cluster.name, noun=noun, topic=topic.filter),
+            f"{advice} in the brokers' files, or {instead} if an application creates it",
+            related=[RelatedDraft(stated.at_setting(cluster.location), f"`{cluster.name}` is configured here")],
+            label="designed here",
+            data={"broker": cluster.name, "store": topic.filter, "key": "replicas"},
+        )
+        return Difference(draft, keys=(("missing store", self._sides.source(stated)),), topics=(topic.name,))

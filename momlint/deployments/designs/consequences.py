@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final
 
 from momlint.checking.analysing import analyse_topologies
 from momlint.deployments.designs.context import DIFFERS, Difference, Sides
-from momlint.deployments.designs.settings import LinkSettings
+from momlint.deployments.designs.link_settings import LinkSettings
 from momlint.findings import Finding, Severity
 from momlint.findings.meaning import FindingRole
 from momlint.findings.verdict import REQUIRED

@@ -2,28 +2,58 @@
 
 Each direction and each filter gives a difference of its own, so that a baseline hides no later one. Their keys join
 those of one mistake: the directions of a connection, a topic that flows the wrong way, and the members of a fleet.
+
+Finds the topics on which a RabbitMQ link may differ from its design.
+
+- No link can carry every exchange, so one without ``topics`` needs to carry only those that the design names.
+- A shovel's queue and a filtering exchange have topics of their own, which the design does not mention.
+
+Finds the subjects in which a NATS link may differ from its design, because JetStream carries the messages.
+
+Compares links by the topics that they pass and the names that they give, for all topics.
+
+For example, a link for ``a/#`` equals two links for ``a`` and ``a/+/#``. It differs from one for ``a/+/#`` alone in the
+topic ``a``. The search takes the topics of each filter, removes those that the other side treats alike, and asks for an
+example of the rest. The methods raise `TooLarge`.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Hashable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import cached_property
+from typing import Final, NamedTuple, TypeAlias
 
 from momlint.base.errors import TooLarge
 from momlint.base.phrasing import phrase, reason_of
 from momlint.deployments.designs.context import DIFFERS, UNCONFIRMED, Difference, Sides
-from momlint.deployments.designs.exchange_topics import ExchangeTopics
-from momlint.deployments.designs.filters import FilterComparison, Rule, Unmatched, spelling_of, unfiltered
-from momlint.deployments.designs.jetstream_subjects import JetStreamSubjects
-from momlint.deployments.designs.settings import Check, LinkSettings, Mismatch
+from momlint.deployments.designs.link_settings import Check, LinkSettings, Mismatch
 from momlint.findings import Draft, Place, RelatedDraft
+from momlint.model.bridged.filters import Tokens, begins, exactly
+from momlint.model.bridged.link_filters import ArcFilter, PrefixIndex, prefix_of
+from momlint.model.bridged.network import net_of
+from momlint.model.bridged.topic_sets import Constrained, Constraint, TopicSets, whole
+from momlint.model.facts.designed_stores import stored_subject
+from momlint.model.facts.forwarding import forwarding_of
 from momlint.model.facts.stores import Location
+from momlint.model.facts.syntaxes import SYNTAXES, Syntax
+from momlint.model.network.topics import EVERYTHING, TooMany
+from momlint.model.topology.covering import TopicIndex
 from momlint.model.topology.design import Ends, filters_of
-from momlint.model.topology.resolved import Link, LinkFilter
+from momlint.model.topology.exchanges import DEFAULT_EXCHANGE, Exchanges, address_of, required_topics
+from momlint.model.topology.resolved import NOWHERE, Broker, Link, LinkFilter, Topology
 
 _REMOVE_LINK = "remove the link, or add it to `links`"
 _CORRECT_EITHER = "correct the broker's configuration, or the design if the deployment is right"
+
+#: The starts of the subjects of JetStream's requests and acknowledgements. By convention, the subjects of replies and
+#: deliveries start with an underscore.
+_OWN_STARTS: Final = ("$JS.", "$JSC.", "_")
+
+#: The most sets into which the other side may split the topics of one filter.
+_MAX_PARTS: Final = 2_000
+_ENDS: Final = (Broker("tail", NOWHERE), Broker("head", NOWHERE))
 
 
 class LinkComparison:
@@ -349,3 +379,330 @@ def _keys_of_filters(ends: Ends, entries: Sequence[LinkFilter]) -> Iterator[Hash
     for entry in entries:
         yield frozenset(ends), entry.filter
         yield frozenset(ends), entry.add + entry.filter.removeprefix(entry.strip)
+
+
+class ExchangeTopics:
+    """The exchanges of one topology's design. Links of other products have none."""
+
+    def __init__(self, sides: Sides) -> None:
+        self._sides = sides
+
+    @cached_property
+    def _exchanges(self) -> Exchanges:
+        topology = self._sides.topology
+        implied = {interest.filter for interest in topology.subscriptions or () if interest.is_implied}
+        topics = required_topics(replace(topology, subscriptions=None) if implied else topology)
+        links = (link for parallel in self._sides.design.designed.values() for link in parallel)
+        return Exchanges(topics, (entry for link in links for entry in link.filters or ()))
+
+    def _have_bindings(self, deployed: Sequence[Link]) -> bool:
+        routes = [self._sides.routes.get(link.id) for link in deployed]
+        has_exchanges = self._sides.topology.syntax_facts.has_exchanges
+        return has_exchanges and all(
+            link is not None and forwarding_of(link.owner.kind).has_bindings for link in routes
+        )
+
+    def own_topics(self, deployed: Sequence[Link]) -> Iterator[LinkFilter]:
+        """Yield the topics of the links' own queues and exchanges, and the longer names of the design's queues."""
+        if not self._have_bindings(deployed):
+            return
+        exchanges = self._exchanges
+        for link in deployed:
+            inner = {entry.pattern for entry in self._sides.routes[link.id].route.filters if entry.is_inner}
+            for entry in link.filters or ():
+                if entry.filter in inner and not self._is_named(entry.filter):
+                    yield entry
+            # The routing key of a message to a queue is the queue's name, so a design omits it.
+            for queue in exchanges.queues:
+                yield LinkFilter(link.place, f"{DEFAULT_EXCHANGE}.{queue}.*.#")
+
+    def _is_named(self, topic: str) -> bool:
+        """Return whether the design names the exchange or queue of a deployed filter."""
+        address = address_of(topic)
+        if address is None or address.exchange != DEFAULT_EXCHANGE:
+            return address is None or address.exchange in self._exchanges.named
+        return ".".join(word for word in address.key if word not in ("*", "#")) in self._exchanges.queues
+
+    def binding_of(self, deployed: Link, position: int) -> Place | None:
+        """Return the binding behind one filter of a deployed link, if it has one."""
+        configured = self._sides.routes.get(deployed.id)
+        filters = () if configured is None else configured.route.filters
+        binding = filters[position].binding if position < len(filters) else None
+        return None if binding is None else deployed.place.at_setting(binding)
+
+    def binding_near(self, deployed: Sequence[Link], topic: str) -> Place | None:
+        """Return a binding by which some links take other topics from the exchange of a topic."""
+        wanted = address_of(topic)
+        for link in deployed:
+            for position, entry in enumerate(link.filters or ()):
+                address = address_of(entry.filter)
+                is_near = wanted and address and address.exchange == wanted.exchange
+                if is_near and (place := self.binding_of(link, position)) is not None:
+                    return place
+        return None
+
+    def needed(self, designed: Sequence[Link], deployed: Sequence[Link]) -> Sequence[Link]:
+        """Return the designed links with only the topics that the deployed ones must pass. Raises `TooLarge`."""
+        if not self._have_bindings(deployed):
+            return designed
+        try:
+            return [replace(link, filters=tuple(self._filters(link))) for link in designed]
+        except TooMany as error:
+            raise TooLarge from error
+
+    def _filters(self, link: Link) -> Iterator[LinkFilter]:
+        for entry in filters_of(link, "amqp"):
+            if entry.deny or (entry.syntax and not SYNTAXES[entry.syntax].has_exchanges):
+                yield entry
+                continue
+            for part in self._exchanges.matching(entry.filter):
+                # Each queue needs a shovel of its own, which the check of delivery demands where a route needs it.
+                if part.queue is not None and part.topic != entry.filter:
+                    continue
+                # A prefix with its dot is no part of the topic of an empty routing key.
+                needs_key = part.key == EVERYTHING and (entry.strip or entry.add)
+                yield entry._replace(filter=f"{part.exchange}.*.#" if needs_key else part.topic)
+
+
+class JetStreamSubjects:
+    """The subjects of one topology's streams. Without streams, no subject may differ."""
+
+    def __init__(self, sides: Sides) -> None:
+        self._sides = sides
+        self._streams = sides.topology.streams.values()
+
+    def own(self, deployed: Sequence[Link]) -> list[LinkFilter]:
+        """Return the filters of some deployed links that are for requests, replies and deliveries."""
+        if not (self._streams or self._stored):
+            return []
+        entries = (entry for link in deployed for entry in link.filters or ())
+        return [entry._replace(deny=False) for entry in entries if entry.filter.startswith(self._starts)]
+
+    def optional(self, designed: Sequence[Link]) -> list[LinkFilter]:
+        """Return the designed subjects that a connection need not pass. The requirements show those that it must.
+
+        A source carries the stored subjects of a ``durable`` link. A deny list cannot protect a stored subject, so
+        its link may allow only what the routes need.
+        """
+        if not self._stored:
+            return []
+        denied = (entry.filter for link in designed for entry in link.filters or () if entry.deny)
+        # Each allow list ends with a filter that denies the rest.
+        if any(text != ">" and any(self._stored_index.overlapping(text)) for text in denied):
+            return [LinkFilter(NOWHERE, ">")]
+        return [LinkFilter(NOWHERE, text) for text in self._stored] if any(link.durable for link in designed) else []
+
+    @cached_property
+    def _starts(self) -> tuple[str, ...]:
+        deliveries = {source.delivery.partition(".")[0] for stream in self._streams for source in stream.sources}
+        return *_OWN_STARTS, *(f"{token}." for token in deliveries)
+
+    @cached_property
+    def _stored(self) -> list[str]:
+        """Return the subjects of the designed origins, or else those of the deployed ones."""
+        if not self._sides.topology.syntax_facts.has_streams:
+            return []
+        alone = self._sides.alone
+        entry_stores = alone.topology.entry_stores.values() if alone and alone.topology else ()
+        designed = {stored.subject for stored in map(stored_subject, entry_stores) if stored is not None}
+        return sorted(designed or {subject for stream in self._streams for subject in stream.subjects})
+
+    @cached_property
+    def _stored_index(self) -> TopicIndex:
+        return TopicIndex(self._stored, "nats")
+
+
+class Rule(NamedTuple):
+    """The filter at `position` of a link, as it is written and compiled."""
+
+    link: Link
+    position: int
+    written: LinkFilter
+    compiled: ArcFilter
+    topics: Constraint
+
+
+#: Decides whether the second rule can stand in for the first, apart from its topics.
+Agrees: TypeAlias = Callable[[Rule, Rule], bool]
+
+
+class Unmatched(NamedTuple):
+    """A `topic` that `rule` passes as `name`, and the rule that each link of the other side applies to it."""
+
+    topic: str
+    name: str
+    rule: Rule
+    #: Each comes with the name that it gives, which is None for a denial.
+    others: tuple[tuple[Rule, str | None], ...]
+
+
+class _Rules:
+    """The rules of one link. The first that matches a topic applies."""
+
+    def __init__(self, link: Link, entries: Sequence[ArcFilter]) -> None:
+        self.all: list[Rule] = []
+        for position, entry in enumerate(entries):
+            assert entry.given is not None
+            assert entry.pattern is not None
+            self.all.append(Rule(link, position, entry.given, entry, whole(entry.pattern)))
+        self._index = PrefixIndex(prefix_of(entry.pattern) for entry in entries)
+
+    def near(self, rule: Rule) -> list[Rule]:
+        """Return the rules that may share a topic with `rule`, in order."""
+        return [self.all[position] for position in self._index.along(prefix_of(rule.compiled.pattern))]
+
+    def passing(self) -> Iterator[tuple[Rule, Constrained]]:
+        """Yield each rule that is no denial, with the topics to which it applies."""
+        for rule in self.all:
+            if not rule.written.deny:
+                earlier = tuple(other.topics for other in self.near(rule) if other.position < rule.position)
+                yield rule, Constrained((rule.topics,), earlier)
+
+
+def spelling_of(links: Iterable[Link], syntax: Syntax) -> Hashable:
+    """Return a key that is equal for links whose filters plainly mean the same. It saves most searches."""
+    parts: set[Hashable] = set()
+    for link in links:
+        entries = filters_of(link, syntax)
+        keys = tuple((entry.syntax or syntax, *entry._replace(place=NOWHERE, syntax=None)) for entry in entries)
+        if len({(entry.deny, entry.strip, entry.add, entry.to) for entry in entries}) > 1:
+            parts.add(keys)  # The order matters.
+        else:
+            parts.update(keys)
+    return frozenset(parts)
+
+
+class FilterComparison:
+    """Compares the filters of two lists of one-way links, apart from the topics that an `exempt` filter matches."""
+
+    def __init__(
+        self, first: Sequence[Link], second: Sequence[Link], syntax: Syntax, exempt: Sequence[LinkFilter] = ()
+    ) -> None:
+        links = [*first, *second, Link("exempt", NOWHERE, 0, 1, filters=tuple(exempt))]
+        bare = [Link(link.id, link.place, 0, 1, one_way=True, filters=filters_of(link, syntax)) for link in links]
+        net = net_of(Topology("", _ENDS, bare, topics=(), protocol="relay", syntax=syntax))
+        *rules, of_exempt = (_Rules(link, arc.entries) for link, arc in zip(links, net.arcs, strict=True))
+        self._first, self._second = rules[: len(first)], rules[len(first) :]
+        self._exempt = tuple(rule.topics for rule in of_exempt.all)
+        self._language = net.language
+        self._sets = TopicSets(net.language)
+
+    def only_first(self, agrees: Agrees | None = None) -> Iterator[Unmatched]:
+        """Yield an example for each filter of the first links that passes more than the second links."""
+        return self._unmatched(self._first, self._second, agrees)
+
+    def only_second(self, agrees: Agrees | None = None) -> Iterator[Unmatched]:
+        """Like `only_first`, with the sides exchanged."""
+        return self._unmatched(self._second, self._first, agrees)
+
+    def through_both(self) -> tuple[str, Rule] | None:
+        """Return a topic that crosses a first link and then a second one, with the rule of the second."""
+        onward = [passing for rules in self._second for passing in rules.passing()]
+        for rule, topics in (passing for rules in self._first for passing in rules.passing()):
+            for part in self._by_rewrite(topics, [rule]):
+                for next_rule, accepted in onward:
+                    if (topic := self._arriving_in(part, rule, accepted)) is not None:
+                        return self._language.text(topic), next_rule
+        return None
+
+    def _arriving_in(self, topics: Constrained, rule: Rule, accepted: Constrained) -> Tokens | None:
+        """Return one of `topics` whose new name is `accepted`. The rule must rewrite them all alike."""
+        example = self._sets.example(topics) or ()
+        name, added = self._name(rule, example), rule.compiled.add
+        if rule.compiled.whole:
+            return example if self._sets.contains(accepted, name) else None
+        stripped = example[: len(example) + len(added) - len(name)]
+
+        def before_rewrite(constraint: Constraint) -> Constraint:
+            places = constraint.places
+            for token in added:
+                places = constraint.pattern.step(places, token, self._language.separator)
+            return Constraint(constraint.pattern, stripped, places)
+
+        inside, outside = map(before_rewrite, accepted.inside), map(before_rewrite, accepted.outside)
+        return self._sets.example(Constrained((*topics.inside, *inside), (*topics.outside, *outside)))
+
+    def _unmatched(self, own: Sequence[_Rules], others: Sequence[_Rules], agrees: Agrees | None) -> Iterator[Unmatched]:
+        for rule, topics in (passing for rules in own for passing in rules.passing()):
+            parts = self._filled([_outside(topics, *self._exempt)])
+            for rules in others:
+                near = rules.near(rule)
+                parts = self._filled(rest for part in parts for rest in self._not_passed(part, rule, near, agrees))
+                if len(parts) > _MAX_PARTS:
+                    raise TooLarge
+            if parts:
+                yield self._described(self._typical(parts, rule), rule, others)
+
+    def _not_passed(
+        self, topics: Constrained, rule: Rule, others: Sequence[Rule], agrees: Agrees | None
+    ) -> Iterator[Constrained]:
+        """Yield the parts of `topics` that the rules of one link do not pass as `rule` does."""
+        for other in others:
+            shared = _inside(topics, other.topics)
+            if other.written.deny or (agrees is not None and not agrees(rule, other)):
+                yield shared
+            elif _rewrite(rule) != _rewrite(other):
+                yield from self._named_differently(shared, rule, other)
+            if other.topics == rule.topics:
+                return
+            topics = _outside(topics, other.topics)
+        yield topics
+
+    def _named_differently(self, topics: Constrained, rule: Rule, other: Rule) -> Iterator[Constrained]:
+        for part in self._by_rewrite(topics, [rule, other]):
+            example = self._sets.example(part) or ()
+            if rule.compiled.whole != other.compiled.whole:
+                # A fixed name equals a rewritten one for at most one topic.
+                fixed, free = (rule, other) if rule.compiled.whole else (other, rule)
+                rest = fixed.compiled.add[len(free.compiled.add) :]
+                candidates = (rest, free.compiled.strip + rest)
+                alike = (topic for topic in candidates if self._name(free, topic) == fixed.compiled.add)
+                yield _outside(part, *(whole(exactly(topic)) for topic in alike))
+            elif self._name(rule, example) != self._name(other, example):
+                yield part
+
+    def _by_rewrite(self, topics: Constrained, rules: Sequence[Rule]) -> list[Constrained]:
+        """Split a set so that each rule strips its prefix from all or none of the topics of a part."""
+        parts = self._filled([topics])
+        for prefix in dict.fromkeys(rule.compiled.strip for rule in rules if rule.compiled.strip):
+            without_rest = prefix if self._language.glued else (*prefix, "")
+            for constraint in (whole(begins(prefix)), whole(exactly(without_rest))):
+                parts = self._filled(half(part, constraint) for part in parts for half in (_inside, _outside))
+        return parts
+
+    def _filled(self, parts: Iterable[Constrained]) -> list[Constrained]:
+        return [part for part in parts if self._sets.example(part) is not None]
+
+    def _name(self, rule: Rule, topic: Tokens) -> Tokens:
+        return rule.compiled.renamed(topic, glued=self._language.glued)
+
+    def _typical(self, parts: Sequence[Constrained], rule: Rule) -> Tokens:
+        """Return an example of some non-empty sets. For ``a/#``, prefer ``a/x`` to ``a``."""
+        longer = whole(begins(prefix_of(rule.compiled.pattern)))
+        return self._sets.example(_inside(parts[0], longer)) or self._sets.example(parts[0]) or ()
+
+    def _described(self, topic: Tokens, rule: Rule, others: Sequence[_Rules]) -> Unmatched:
+        text = self._language.text
+        applied = []
+        for rules in others:
+            other = next((other for other in rules.near(rule) if self._sets.matches(other.topics, topic)), None)
+            if other is not None:
+                applied.append((other, None if other.written.deny else text(self._name(other, topic))))
+        return Unmatched(text(topic), text(self._name(rule, topic)), rule, tuple(applied))
+
+
+def unfiltered(links: Iterable[Link]) -> list[Link]:
+    """Return links that pass every topic."""
+    return [replace(link, filters=None) for link in links]
+
+
+def _rewrite(rule: Rule) -> Hashable:
+    return rule.compiled.strip, rule.compiled.add, rule.compiled.whole
+
+
+def _inside(topics: Constrained, *constraints: Constraint) -> Constrained:
+    return Constrained((*topics.inside, *constraints), topics.outside)
+
+
+def _outside(topics: Constrained, *constraints: Constraint) -> Constrained:
+    return Constrained(topics.inside, (*topics.outside, *constraints))

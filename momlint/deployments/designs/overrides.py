@@ -13,8 +13,8 @@ from functools import cached_property
 from momlint.base.errors import TooLarge
 from momlint.base.phrasing import phrase
 from momlint.deployments.designs.context import DIFFERS, UNCONFIRMED, Difference, Sides
-from momlint.deployments.designs.filters import FilterComparison
-from momlint.deployments.designs.settings import shown
+from momlint.deployments.designs.link_settings import shown
+from momlint.deployments.designs.links import FilterComparison
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.model.topology.resolved import Link
 

@@ -3,27 +3,34 @@
 An *origin* listens to a subject, and a *source* copies another stream across a ``durable`` link. The requirements are
 proved on the deployed streams. This module finds what that proof cannot: a missing stream, other replicas, a lower
 limit than a link's ``backlog``, and a source that copies more than its link forwards.
+
+Finds the deployed JetStream streams for those of a design. It matches them by place and content, and not by name.
+
+Finds the leaf node connections that must deny a subject, because it has a JetStream origin on each side.
+
+Core NATS would bring a message to both origins, and a source would then deliver it a second time.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property
+from typing import NamedTuple
 
 from momlint.base.phrasing import listed, phrase, reason_of
+from momlint.base.search import reachable
 from momlint.deployments.designs.context import DIFFERS, Difference, Sides, store_difference
-from momlint.deployments.designs.deployed_streams import DeployedCopy, DeployedStream, DeployedStreams
-from momlint.deployments.designs.origin_denials import OriginDenials
-from momlint.deployments.designs.settings import lower_limit
+from momlint.deployments.designs.link_settings import lower_limit
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.model.facts.nats_names import token_of
 from momlint.model.facts.queue_limits import LIMIT_KEYS, QUEUE_RULES, Backlog, LimitKey
-from momlint.model.facts.stores import Location, replica_count
-from momlint.model.facts.streams import CopiedStream
-from momlint.model.topology.covering import covers, overlap
-from momlint.model.topology.nats_paths import Hop, forwards_all
+from momlint.model.facts.stores import Cluster, Location, Store, replica_count
+from momlint.model.facts.streams import CopiedStream, StreamFacts
+from momlint.model.topology.covering import TopicIndex, covers, overlap
+from momlint.model.topology.nats_paths import Hop, forwards_all, forwards_some
+from momlint.model.topology.resolved import Link
 from momlint.prove.bridged.stores.streams import Source, Stream, StreamLayout
 
 
@@ -340,3 +347,128 @@ def _origin_of(stream: Stream) -> Stream:
     while stream.sources:
         stream = stream.sources[0].stream
     return stream
+
+
+class DeployedStream(NamedTuple):
+    """A stream of a `cluster`, whose servers have the designed names `brokers`."""
+
+    cluster: Cluster
+    store: Store
+    facts: StreamFacts
+    brokers: tuple[str, ...]
+
+
+class DeployedCopy(NamedTuple):
+    """A `stream` that copies its `upstream` through a `source`."""
+
+    stream: DeployedStream
+    source: CopiedStream
+    upstream: DeployedStream
+
+
+class DeployedStreams:
+    """The streams of one topology."""
+
+    def __init__(self, sides: Sides) -> None:
+        names = {sides.topology.brokers[broker].id: written.name for broker, written in sides.design.brokers.items()}
+        self.all: dict[str, DeployedStream] = {}
+        #: The cluster of each designed broker.
+        self.clusters: dict[str, Cluster] = {}
+        for cluster in sides.topology.clusters:
+            brokers = tuple(dict.fromkeys(names[node] for node in cluster.nodes if node in names))
+            self.clusters.update(dict.fromkeys(brokers, cluster))
+            for store in cluster.stores:
+                if store.stream is not None:
+                    self.all[store.node] = DeployedStream(cluster, store, store.stream, brokers)
+        self._origins: dict[str, list[DeployedStream]] = defaultdict(list)
+        self._copies: dict[str, list[DeployedCopy]] = defaultdict(list)
+        for stream in self.all.values():
+            for subject in stream.facts.subjects:
+                self._origins[subject].append(stream)
+            for source in stream.facts.sources:
+                self._copies[source.node].append(DeployedCopy(stream, source, self.all[source.node]))
+        self._index = TopicIndex(self._origins, "nats")
+
+    def origins(self, subject: str) -> list[DeployedStream]:
+        """Return the streams that listen to a part of a subject."""
+        origins = (origin for text in self._index.overlapping(subject) for origin in self._origins[text])
+        return [*{origin.store.node: origin for origin in origins}.values()]
+
+    def all_copies(self) -> Iterator[DeployedCopy]:
+        """Yield each source and mirror."""
+        for copies in self._copies.values():
+            yield from copies
+
+    def copies(self, origin: DeployedStream, subject: str) -> Iterator[DeployedCopy]:
+        """Yield the sources that copy a part of a subject from an origin, directly or through other streams."""
+        pending, seen = [origin.store.node], {origin.store.node}
+        for node in pending:
+            for copy in self._copies.get(node, ()):
+                if any(overlap(text, subject, "nats") for text in copy.source.subjects):
+                    yield copy
+                    if copy.stream.store.node not in seen:
+                        seen.add(copy.stream.store.node)
+                        pending.append(copy.stream.store.node)
+
+
+class OriginDenials:
+    """Compares the denials of one design. `open` has each subject and designed hop whose deployed link passes it."""
+
+    def __init__(self, sides: Sides, layout: StreamLayout) -> None:
+        self._sides = sides
+        self._layout = layout
+        self._names = layout.net.names
+        self._units = {written.name: sides.design.units[broker] for broker, written in sides.design.brokers.items()}
+        self._leaving: dict[int, list[Hop]] = defaultdict(list)
+        self._entering: dict[int, list[Hop]] = defaultdict(list)
+        by_link = defaultdict(list)
+        for hop in layout.normal.working.hops:
+            self._leaving[hop.tail].append(hop)
+            self._entering[hop.head].append(hop)
+            by_link[hop.link].append(hop)
+        self.open = [
+            (subject, hop) for subject, link in layout.denials for hop in by_link[link] if self._passing(hop, subject)
+        ]
+
+    def differences(self, keys_of: Callable[[str], Sequence[str]]) -> Iterator[Difference]:
+        """Yield each link over which one origin hears the other's publishers. `keys_of` gives a subject's entries."""
+        for subject, hop in self.open:
+            if not self._joins_origins(subject, hop):
+                continue
+            sides, deployed = self._sides, self._passing(hop, subject)[0]
+            route = sides.routes.get(deployed.id)
+            key = "deny_exports" if route is None or route.route.outward else "deny_imports"
+            tail, head = self._names[hop.tail], self._names[hop.head]
+            how = phrase("design-joins-origins", subject=subject)
+            designed = self._layout.net.topology.links[hop.link].place.below("durable")
+            draft = Draft(
+                DIFFERS,
+                deployed.place,
+                phrase("design-link-differs", tail=tail, head=head, how=how),
+                f"add `{subject}` to `{key}`; a source carries those messages",
+                related=[RelatedDraft(designed, "designed here")],
+                label="deployed here",
+                data={"source": tail, "broker": head},
+            )
+            keys = ("origins", sides.source(deployed.place)), ("origins", subject, sides.source(designed))
+            yield Difference(draft, keys, topics=keys_of(subject))
+
+    def _joins_origins(self, subject: str, hop: Hop) -> bool:
+        homes = {stream.broker for stream in self._layout.streams if stream.subject == subject and not stream.sources}
+
+        def before(broker: int) -> list[int]:
+            return [
+                each.tail for each in self._entering[broker] if each.tail != hop.head and self._passing(each, subject)
+            ]
+
+        def after(broker: int) -> list[int]:
+            return [
+                each.head for each in self._leaving[broker] if each.head != hop.tail and self._passing(each, subject)
+            ]
+
+        return not (homes.isdisjoint(reachable([hop.tail], before)) or homes.isdisjoint(reachable([hop.head], after)))
+
+    def _passing(self, hop: Hop, subject: str) -> list[Link]:
+        """Return the deployed links of a designed hop that forward a part of a subject."""
+        tail, head = self._units.get(self._names[hop.tail], -1), self._units.get(self._names[hop.head], -1)
+        return [link for link in self._sides.design.deployed.get((tail, head), ()) if forwards_some(link, subject)]

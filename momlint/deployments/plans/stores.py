@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Final, NamedTuple
 
-from momlint.deployments.plans.items import Item, Kind
+from momlint.deployments.plans.comparison import Item, Kind
 from momlint.model.topology.resolved import Topology
 from momlint.plan.design import Design
 
@@ -31,7 +31,7 @@ def planned_stores(design: Design) -> PlannedStores:
 
 
 def _of_kafka(design: Design) -> PlannedStores:
-    from momlint.deployments.plans import kafka_items
+    from momlint.deployments.plans import kafka
     from momlint.model.bridged.requirements import MirroredNames
     from momlint.plan.kafka.plan import kafka_plan
     from momlint.plan.kafka.records import History
@@ -41,13 +41,13 @@ def _of_kafka(design: Design) -> PlannedStores:
     retentions = planned_retentions(plan.clusters, plan.flows, MirroredNames(design.net), history)
     items: list[Item] = []
     for cluster in plan.clusters:
-        items += kafka_items.server_items(cluster)
-        items += kafka_items.topic_items(cluster, retentions, history.topics[cluster.name])
-    return PlannedStores(kafka_items.KINDS, items)
+        items += kafka.server_items(cluster)
+        items += kafka.topic_items(cluster, retentions, history.topics[cluster.name])
+    return PlannedStores(kafka.KINDS, items)
 
 
 def _of_mosquitto(design: Design) -> PlannedStores:
-    from momlint.deployments.plans.mosquitto_items import DATABASE, database_item
+    from momlint.deployments.plans.mosquitto import DATABASE, database_item
     from momlint.plan.mosquitto.plan import planned_brokers
     from momlint.plan.mosquitto.sessions import sessions_of
 
@@ -56,7 +56,7 @@ def _of_mosquitto(design: Design) -> PlannedStores:
 
 
 def _of_nats(design: Design) -> PlannedStores:
-    from momlint.deployments.plans.nats_items import NatsItems, stream_definitions
+    from momlint.deployments.plans.nats import NatsItems, stream_definitions
     from momlint.plan.nats.plan import NatsPlan
 
     plan = NatsPlan(design)
@@ -65,7 +65,7 @@ def _of_nats(design: Design) -> PlannedStores:
 
 
 def _of_rabbitmq(design: Design) -> PlannedStores:
-    from momlint.deployments.plans.rabbitmq_items import BrokerItems
+    from momlint.deployments.plans.rabbitmq import BrokerItems
     from momlint.model.topology.exchanges import exchanges_of
     from momlint.plan.rabbitmq.definitions import Plan
     from momlint.plan.rabbitmq.links import planned_links

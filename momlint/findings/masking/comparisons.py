@@ -16,8 +16,7 @@ from momlint.base.rule_files import traits_of
 from momlint.findings import Finding
 from momlint.findings.masking.harmless import SWITCH, is_harmless
 from momlint.findings.masking.text import MASK, RemaskedLines
-from momlint.findings.masking.understood import WORD, excerpt_lines, is_known
-from momlint.findings.masking.unread import texts_of
+from momlint.findings.masking.understood import WORD, excerpt_lines, is_known, texts_of
 from momlint.findings.meaning import FindingRole
 
 #: Returns whether a key may be shown with its value.

@@ -65,7 +65,7 @@ def _unread_words(faults: Iterable[Finding | Problem], sources: Mapping[str, Seq
         restricted = [mask_lines(sources[file]) for file in files if file in sources]
         restricted = [lines for lines in restricted if lines.read_words is not None]
         if restricted:
-            from momlint.findings.masking.unread import unread_quotes  # a topology file needs none of its patterns
+            from momlint.findings.masking.understood import unread_quotes  # a topology file needs none of its patterns
 
             hidden |= unread_quotes(fault, restricted)
     return hidden

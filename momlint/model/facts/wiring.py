@@ -3,7 +3,7 @@
 A *wire* is a connection that fails as one. It differs from the ``connection`` of a link if several wires share split
 horizon, as all routes and gateways of a NATS supercluster do. A *hub cluster* is a cluster that a link dials.
 
-A product supplies the facts, and `momlint.model.topology.resolution.wired_links` draws the conclusions. All brokers
+A product supplies the facts, and `momlint.model.topology.resolution.wiring` draws the conclusions. All brokers
 are given by their names.
 """
 

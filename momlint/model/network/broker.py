@@ -172,7 +172,7 @@ class Broker(BrokerView):
     checked: Mapping[ProvedStatement, int] = field(default_factory=dict)
     #: The undeclared objects that its bindings need, such as "the queue `jobs`". Applications may declare them.
     assumed_objects: tuple[str, ...] = ()
-    #: The conditions that its reader has assumed. `momlint.report.conditions` words them.
+    #: The conditions that its reader has assumed. `momlint.report.assumptions` words them.
     assumed: frozenset[str] = frozenset()
     #: The routes with a `Passage` that lead from a node to itself. `routes` omits them.
     self_routes: tuple[Route, ...] = ()

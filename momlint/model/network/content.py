@@ -19,8 +19,8 @@ from typing import NamedTuple, Protocol, TypeAlias
 from momlint.base.loading import load
 from momlint.base.phrasing import listed, phrase
 from momlint.base.search import reachable
-from momlint.model.network.declared import node_names, self_links
 from momlint.model.network.locations import At
+from momlint.model.network.managed_services import node_names, self_links
 from momlint.model.network.model import Cause, Passage
 from momlint.model.network.network import Link, Network
 from momlint.source.gaps import Gap

@@ -27,8 +27,7 @@ from momlint.base.progress import announce_step
 from momlint.model.routed.arrays import ValueIndex, compact, distinct, first_absent, gather, starts_of
 from momlint.model.routed.overlay import NO_HOP, Keys, Overlay, Packing
 from momlint.model.routed.recovery_tables import RecoveryTable, RouteBatch, join, table_of_arrays, tidy
-from momlint.model.topology.resolution.recovery_arrays import ColourSets, RouteArrays
-from momlint.model.topology.resolution.recovery_patterns import PatternRoute, expanded_routes
+from momlint.model.topology.resolution.recovery_patterns import ColourSets, PatternRoute, RouteArrays, expanded_routes
 from momlint.model.topology.resolution.route_patterns import Precedence
 
 if TYPE_CHECKING:

@@ -5,17 +5,17 @@ documents are then ``main.yaml``, the first site, ``hubs.yaml`` and the other si
 
 A file that cannot be read might have declared any name. Every section then counts as *lost*, so that the missing names
 get no findings of their own.
+
+Combines the includes that have the same mistake into one finding.
 """
 
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING
 
 from momlint.base.access import Refused
 from momlint.base.phrasing import phrase
-from momlint.findings import Draft, Place
-from momlint.model.topology.alike_includes import AlikeIncludes
+from momlint.findings import Draft, Place, RelatedDraft
 from momlint.model.topology.files import IncludedFiles, directory, is_address, is_pattern, join
 from momlint.model.topology.loaded import LoadedTopology
 from momlint.model.topology.requirements.required_messages import MessageFiles
@@ -24,13 +24,13 @@ from momlint.model.topology.validation.quick import is_null
 from momlint.model.topology.validation.validate import SECTIONS, check_document
 from momlint.source import Document, Source
 
-if TYPE_CHECKING:
-    pass
-
 #: Includes within includes go no deeper than this.
 _DEEPEST = 32
 _MAX_FILES = 10_000
 _RELATIVE = "paths are relative to the file that includes them"
+
+#: The largest number of related locations for one include error.
+_MAX_RELATED = 20
 
 
 def filled_documents(source: Source) -> list[Document]:
@@ -151,3 +151,29 @@ class DocumentReader:
         for document in filled_documents(source):
             self.add(source, document)
         self._chain.pop()
+
+
+class AlikeIncludes:
+    """Collects the includes with one kind of mistake. The first is reported, and the others are related locations."""
+
+    def __init__(self) -> None:
+        self.first: tuple[Place, str, str] | None = None
+        self.others: list[Place] = []
+
+    def add(self, place: Place, message: str, help_: str) -> None:
+        if self.first is None:
+            self.first = place, message, help_
+        else:
+            self.others.append(place)
+
+    def drafts(self) -> list[Draft]:
+        if self.first is None:
+            return []
+        place, message, help_ = self.first
+        others = list(dict.fromkeys(other for other in self.others if other != place))
+        if others:
+            message = phrase(
+                "same-include-error", message=message, count=len(others), s="" if len(others) == 1 else "s"
+            )
+        related = tuple(RelatedDraft(other, "the same here") for other in others[:_MAX_RELATED])
+        return [Draft("MOM102", place, message, help_, related=related)]

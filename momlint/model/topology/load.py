@@ -276,8 +276,7 @@ class Loader:
         """Convert the ``neighbours``, ``publishes`` and ``subscribes`` of the brokers to links and topics."""
         if all(entry.model_fields_set.isdisjoint(SECTION_OF_BROKER_KEY) for entry in self._broker_entries()):
             return
-        from momlint.model.topology.short_forms.neighbours import NeighbourExpander
-        from momlint.model.topology.short_forms.topics import TopicExpander
+        from momlint.model.topology.short_forms.broker_lists import NeighbourExpander, TopicExpander
 
         trees = [tree for _, tree in self.loaded.documents]
         NeighbourExpander(self.checked, trees, self.loaded.origins).expand()
@@ -291,7 +290,7 @@ class Loader:
 
             explain_unknown_keys(self.checked, has_files=self.is_manifest())
         if any(checked.drafts or "clients" in checked.order for checked in self.checked):
-            from momlint.model.topology.validation.mistaken_sections import explain_mistaken_sections
+            from momlint.model.topology.validation.valid_keys import explain_mistaken_sections
 
             explain_mistaken_sections(self.checked, has_files=self.is_manifest())
 

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from momlint.model.facts.durability import LinkDurability
     from momlint.model.network.content import ContentNetwork
     from momlint.model.topology.design import Design
-    from momlint.model.topology.sections.link_model import BrokerEntry, LinkEntry
+    from momlint.model.topology.sections.links import BrokerEntry, LinkEntry
 
 #: The sections in which one entry may stand for many failures or routes.
 _SHARED_SECTIONS = (("failures", "tolerate"), ("failures", "recovery"), ("routing", "tables"), ("topics",))

@@ -22,9 +22,8 @@ from pydantic import (
 from momlint.base.phrasing import reworded
 from momlint.model.facts.forwarding import FORWARDING, ProductName, Uplinks
 from momlint.model.facts.syntaxes import Syntax
-from momlint.model.topology.sections.backlog_model import Duration, Rate
 from momlint.model.topology.sections.delivery_model import ClientEntry, DeliveryEntry, SiteEntry
-from momlint.model.topology.sections.failures_model import (
+from momlint.model.topology.sections.failures import (
     FailuresEntry,
     RecoveryFileEntry,
     RecoveryRowEntry,
@@ -33,19 +32,35 @@ from momlint.model.topology.sections.failures_model import (
     Tolerated,
     TolerateEntry,
 )
-from momlint.model.topology.sections.forms import budget_form, deployment_form, end_form, message_form, subscriber_form
-from momlint.model.topology.sections.kinds import Copies, Count, Flag, Id, Model, OrListOfIds, Path, Takes, Text
-from momlint.model.topology.sections.link_model import (
+from momlint.model.topology.sections.field_types import (
+    Copies,
+    Count,
+    Flag,
+    Id,
+    Model,
+    OrListOfIds,
+    Path,
+    Takes,
+    Text,
+    budget_form,
+    deployment_form,
+    end_form,
+    message_form,
+    subscriber_form,
+)
+from momlint.model.topology.sections.links import (
     BrokerEntry,
     BrokerIds,
+    Duration,
     FilterEntry,
     GuardEntry,
     LinkEntry,
     Milliseconds,
+    Rate,
     Texts,
 )
 from momlint.model.topology.sections.pubsub_model import PubsubEntry
-from momlint.model.topology.sections.selector_model import (
+from momlint.model.topology.sections.selectors import (
     WHERE_DESCRIPTION,
     BrokerSelectors,
     ByAttributes,

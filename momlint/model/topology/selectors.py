@@ -1,15 +1,24 @@
-"""Selects brokers by name, by pattern or by attribute."""
+"""Selects brokers by name, by pattern or by attribute.
+
+Reads the variables of a pattern from a name, with the values that ``for_each`` has declared.
+
+``hub-{r}-*`` has two *readings* of ``hub-eu-west-1``: ``r`` is ``eu`` or ``eu-west``. A broker's declared value decides
+between them, if the pattern matches with it.
+
+Translates the patterns of shells and regular expressions, such as ``QM[12]`` and ``!edge-*``, into selectors.
+"""
 
 from __future__ import annotations
 
+import json
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from fnmatch import fnmatchcase
 from functools import cached_property
 from typing import NamedTuple, Protocol, TypeAlias
 
 from momlint.base.name_patterns import VARIABLE, Bindings, NameIndex, NamePattern, substitute
 from momlint.base.spelling import nearest
-from momlint.model.topology.declared_values import DeclaredValues
 from momlint.model.topology.sections.selector_text import (
     ATTRIBUTE,
     CompoundSelector,
@@ -24,6 +33,12 @@ from momlint.model.topology.sections.selector_text import (
 Selected: TypeAlias = Mapping[str, Sequence[Bindings]]
 #: A run of letters in a name.
 _WORD = re.compile(r"[^\W\d_]+")
+
+_ALTERNATIVES = re.compile(r"[{(]([^{}():,|]*[,|][^{}():]*)[})]")
+_RANGE = re.compile(r"[{\[](\d{1,6})(?:\.\.|:)(\d{1,6})[}\]]")
+#: The help lists at most this many selectors.
+_MAX_ITEMS = 12
+_MAX_LENGTH = 200
 
 
 class Attributes(Protocol):
@@ -177,8 +192,6 @@ class BrokerIndex:
 
     def advice_for_syntax(self, written: str, bindings: Bindings) -> str | None:
         """Return the help for a text that selects brokers in the syntax of a shell or a regular expression."""
-        from momlint.model.topology.foreign_patterns import foreign_pattern_advice  # A valid topology needs no help.
-
         return foreign_pattern_advice(written, lambda selector: self.select(selector, bindings))
 
     def _respelt(self, pattern: str, bindings: Bindings) -> str | None:
@@ -226,3 +239,109 @@ class BrokerIndex:
             for tag in attributes.tags or ():
                 tags.setdefault(tag, []).append(name)
         return {"site": (sites, NameIndex(sites)), "tag": (tags, NameIndex(tags))}
+
+
+class DeclaredValues:
+    """The values that ``for_each`` gave each broker. In each method, `text` is the broker's name, site or tag."""
+
+    def __init__(self, by_broker: Mapping[str, Bindings]) -> None:
+        self._by_broker = by_broker
+
+    def of(self, broker: str) -> Bindings:
+        """Return the declared values of a broker."""
+        return self._by_broker.get(broker, {})
+
+    def longer(self, broker: str, value: str) -> str | None:
+        """Return a declared value of a broker that contains `value`, if another broker has `value` in its place."""
+        declared = self.of(broker)
+        if value not in declared.values():
+            for name, own in declared.items():
+                if value in own and (name, value) in self._all_values:
+                    return own
+        return None
+
+    def reading(self, broker: str, text: str, pattern: str, bound: Bindings, shortest: Bindings) -> Bindings | None:
+        """Return the values of the unbound variables, or None if the broker has another value for a `bound` one.
+
+        `shortest` is the shortest match of the pattern with the `bound` values.
+        """
+        declared = self.of(broker).items()
+        if not self._by_broker or (bound.items() <= declared and shortest.items() <= declared):
+            return shortest
+        for name, value in self._fitting(broker, text, pattern, {}).items():
+            if bound.get(name, value) != value:
+                return None
+        readings = self.readings(broker, text, pattern, bound)
+        # A broker that is listed beside a fleet takes the fleet's values, so that it can select the fleet's brokers.
+        return max(readings, key=lambda values: len(self._all_values.intersection(values.items())), default=shortest)
+
+    def readings(self, broker: str, text: str, pattern: str, bound: Bindings) -> list[Bindings]:
+        """Return the readings that the broker's declared values leave open, the shortest first."""
+        fitting = self._fitting(broker, text, pattern, bound)
+        names = [name for name in VARIABLE.findall(pattern) if name not in bound]
+        readings: list[Bindings] = []
+        for others in NamePattern.parse(pattern, {**bound, **fitting}).readings(text):
+            values = {**fitting, **others}
+            readings.append({name: values[name] for name in names})
+        return readings
+
+    def _fitting(self, broker: str, text: str, pattern: str, bound: Bindings) -> Bindings:
+        """Return the broker's values for the unbound variables, as far as the pattern matches with them."""
+        declared = self.of(broker)
+        own = {name: declared[name] for name in VARIABLE.findall(pattern) if name in declared and name not in bound}
+        if not own or NamePattern.parse(pattern, {**bound, **own}).match(text) is not None:
+            return own
+        fitting: dict[str, str] = {}
+        for name, value in own.items():
+            if NamePattern.parse(pattern, {**bound, **fitting, name: value}).match(text) is not None:
+                fitting[name] = value
+        return fitting
+
+    @cached_property
+    def _all_values(self) -> set[tuple[str, str]]:
+        """The variables of all brokers, with each of their values."""
+        return {item for values in self._by_broker.values() for item in values.items()}
+
+
+def foreign_pattern_advice(text: str, select: Callable[[str], Collection[str]]) -> str | None:
+    """Return the help for a pattern in another syntax, or None. `select` returns the brokers of a selector."""
+    if len(text) > _MAX_LENGTH:
+        return None
+    positive = text.removeprefix("!")
+    is_negated = positive != text
+    items: list[str] = []
+    patterns = _expanded(positive.removeprefix("^").removesuffix("$"))
+    for pattern in patterns:
+        if select(pattern):
+            items.append(pattern)
+        elif select(glob := re.sub(r"\.[*+]", "*", pattern)):
+            items.append(glob)
+        elif re.search(r"[?\[\\]", glob):
+            items += [name for name in select("*") if fnmatchcase(name, glob.replace(r"\d", "[0-9]"))]
+    if not items or items == [text]:
+        return None
+    if max(len(items), len(patterns)) > _MAX_ITEMS:
+        return "the only wildcard is `*`; give these brokers a tag, and select them as in `{tag: edge}`"
+    listed = json.dumps(items, ensure_ascii=False)
+    if is_negated:
+        return f"write `{{except: {listed}}}` to select all other brokers, and add `name` or `tag` to select fewer"
+    if len(items) == 1:
+        return f"the only wildcard is `*`, so write `{listed[1:-1]}`"
+    return f"the only wildcard is `*`, so list the alternatives: `{listed}`"
+
+
+def _expanded(pattern: str) -> list[str]:
+    """Expand ``{a,b}``, ``(a|b)``, ``a|b`` and ``{1..3}``. Stop once there are too many patterns to list."""
+    if match := _ALTERNATIVES.search(pattern):
+        values = re.split(r"[,|]", match[1])
+    elif match := _RANGE.search(pattern):
+        numbers = range(int(match[1]), int(match[2]) + 1)[: _MAX_ITEMS + 1]
+        values = [str(number).zfill(len(match[1])) for number in numbers] or [""]
+    else:
+        return [part.strip() for part in re.split(r"[,|]", pattern)]
+    patterns: list[str] = []
+    for value in values:
+        if len(patterns) > _MAX_ITEMS:
+            break
+        patterns += _expanded(pattern[: match.start()] + value.strip() + pattern[match.end() :])
+    return patterns

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Literal, TypeAlias
 
 if TYPE_CHECKING:
-    from momlint.model.topology.sections.failures_model import TakeoverEntry
+    from momlint.model.topology.sections.failures import TakeoverEntry
 
 Role: TypeAlias = Literal["publishers", "subscribers"]
 #: The roles at the source and at the destination of a route.

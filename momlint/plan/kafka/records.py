@@ -1,6 +1,6 @@
 """Looks up what earlier runs of ``render`` have given the clusters of a folder.
 
-`momlint.deployments.plans.kafka_items` writes these items.
+`momlint.deployments.plans.kafka` writes these items.
 
 Defines the parts of a Kafka plan.
 

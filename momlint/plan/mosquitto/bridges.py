@@ -30,7 +30,7 @@ from typing import Final, Literal, NamedTuple
 
 from momlint.findings import Place
 from momlint.model.network.topics import MQTT_FILTERS
-from momlint.model.topology.resolution.products import with_renaming_order
+from momlint.model.topology.resolution.routing import with_renaming_order
 from momlint.model.topology.resolved import Link, LinkFilter
 from momlint.plan.design import ASSUME_LINK, OPERATOR, Design, Login, Refusal, entry_of, is_login_name, link_login
 from momlint.plan.mosquitto.sessions import Backlogs, Session, SessionLine, Sessions

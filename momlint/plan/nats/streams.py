@@ -19,7 +19,7 @@ from momlint.prove.bridged.durability.loads import StreamLoads
 from momlint.prove.bridged.stores.routes import RouteFinder
 from momlint.prove.bridged.stores.streams import Reading, Stream, StreamLayout
 
-#: The kinds of items in the recorded plan. `momlint.deployments.plans.nats_items` states their fields.
+#: The kinds of items in the recorded plan. `momlint.deployments.plans.nats` states their fields.
 STREAM: Final = "stream"
 DOMAIN: Final = "JetStream domain"
 

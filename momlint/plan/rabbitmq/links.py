@@ -26,8 +26,7 @@ from momlint.model.facts.forwarding import FEDERATION_HOPS
 from momlint.model.facts.queue_limits import LIMIT_KEYS, QUEUE_RULES
 from momlint.model.network.topics import EVERYTHING, TooMany, Words, covered, has_wildcard, may_meet
 from momlint.model.topology.design import filters_of
-from momlint.model.topology.direct_queues import reached_queues
-from momlint.model.topology.exchanges import DEFAULT_EXCHANGE, Address, Exchanges, renamed
+from momlint.model.topology.exchanges import DEFAULT_EXCHANGE, Address, Exchanges, reached_queues, renamed
 from momlint.model.topology.resolved import Link, LinkFilter
 from momlint.plan.design import Design
 from momlint.prove.bridged.stores.routes import RouteEnds

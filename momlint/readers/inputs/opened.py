@@ -32,7 +32,7 @@ class OpenedDeployment(Opened):
     may_hide_findings: bool = False
     #: The gaps that its brokers were checked without. See `momlint.readers.inputs.groups.address_gaps`.
     idle_gaps: Sequence[Problem] = ()
-    #: The gaps of its projects that hide no link. `momlint.deployments.relevance` decides whether they count.
+    #: The gaps of its projects that hide no link. `momlint.deployments.incomplete` decides whether they count.
     linkless_gaps: Sequence[Problem] = ()
     #: The services of its projects, by the id that their brokers have.
     workloads: dict[str, Service] = field(default_factory=dict)

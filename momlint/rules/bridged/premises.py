@@ -12,7 +12,7 @@
 
 Here the input is silent, so the proof assumes. A contradiction would be a service with ``acks=0``, where a proof
 assumes that all producers wait for acknowledgements. That of a client is an error (MOM820), and any other makes the
-result incomplete (MOM816). `momlint.report.premises` classifies every assumption.
+result incomplete (MOM816). `momlint.report.assumptions` classifies every assumption.
 """
 
 from __future__ import annotations

@@ -6,17 +6,25 @@ It writes in three steps, so that it can be interrupted at any time and then rep
 1. The list gets the new digests beside the old ones.
 2. The files are replaced and removed.
 3. The list loses the old digests.
+
+Finds the lines that an owner has edited in a written file, although the list has only the digest of the original.
+
+The edited file differs from the new one by the owner's changes and by those of the design. Undoing exactly the owner's
+gives the original, so its digest tells the two kinds apart.
 """
 
 from __future__ import annotations
 
 import codecs
 import contextlib
+import hashlib
 import os
 import stat
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Final
+from difflib import SequenceMatcher
+from itertools import chain, combinations, islice
+from typing import Final, NamedTuple
 
 from momlint.base.errors import InternalError, UsageError
 from momlint.base.writing import Rewrite, current_content, require_unchanged, rewrite_files
@@ -24,6 +32,10 @@ from momlint.model.written_files import LIST_FILE, FileList, InvalidList, digest
 from momlint.tools.compose.project import SECRETS_FOLDER
 
 _ADVICE: Final = "write to another folder with `-o`, and compare the two"
+
+#: The search for the owner's changes hashes at most this many bytes, and tries at most that many sets.
+_MAX_BYTES: Final = 200_000_000
+_MAX_TRIES: Final = 20_000
 
 
 @dataclass(slots=True)
@@ -210,3 +222,46 @@ def _parents(path: str) -> list[str]:
     """Return the folders above a relative path, outermost first."""
     parts = path.split("/")
     return ["/".join(parts[:depth]) for depth in range(1, len(parts))]
+
+
+class Change(NamedTuple):
+    """The lines `edited` begin at the index `start`. The written file has the lines `written` in their place."""
+
+    start: int
+    edited: Sequence[bytes]
+    written: Sequence[bytes]
+
+
+class Edits(NamedTuple):
+    """Without `are_exact`, some `changes` may come from the design, as if both have changed one line."""
+
+    changes: Sequence[Change]
+    are_exact: bool
+
+
+def find_edits(present: bytes, new: bytes, original_digests: Collection[str]) -> Edits:
+    """Return the owner's changes in the `present` content of a file, whose next content would be `new`."""
+    lines = present.splitlines(keepends=True)
+    changes = [*_changes(lines, new.splitlines(keepends=True))]
+    subsets = chain.from_iterable(combinations(changes, size) for size in range(1, len(changes) + 1))
+    for subset in islice(subsets, min(_MAX_TRIES, _MAX_BYTES // (len(present) + 1))):
+        if hashlib.sha256(_undone(lines, subset)).hexdigest() in original_digests:
+            return Edits(subset, are_exact=True)
+    return Edits(changes, are_exact=False)
+
+
+def _changes(edited: list[bytes], written: list[bytes]) -> Iterator[Change]:
+    """Yield the differences in order. A replaced block comes line by line, because it may have both kinds."""
+    for kind, start, end, written_start, written_end in SequenceMatcher(None, edited, written).get_opcodes():
+        if kind == "replace":
+            yield from (Change(index, [edited[index]], []) for index in range(start, end))
+            yield from (Change(end, [], [line]) for line in written[written_start:written_end])
+        elif kind != "equal":
+            yield Change(start, edited[start:end], written[written_start:written_end])
+
+
+def _undone(lines: list[bytes], changes: Sequence[Change]) -> bytes:
+    restored = [*lines]
+    for change in reversed(changes):
+        restored[change.start : change.start + len(change.edited)] = change.written
+    return b"".join(restored)

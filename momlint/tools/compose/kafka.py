@@ -2,6 +2,8 @@
 
 Each cluster gets a folder with the ``server.properties`` of its servers, and the plan of its topics and ACLs. A job
 applies it once all brokers are up. Each flow has its own file in ``mirrors/``, and its workers start last.
+
+Reads the plan of a Kafka folder of release 0.11 from its files. Those brokers have no ACLs.
 """
 
 from __future__ import annotations
@@ -17,20 +19,31 @@ from typing import Final
 
 from momlint.base.phrasing import counted, listed
 from momlint.base.regex import expression_in
+from momlint.base.regex.automata import share_a_name
 from momlint.base.versions import parse_version
-from momlint.deployments.plans import kafka_items
-from momlint.deployments.plans.items import NEW_FOLDER, Item
+from momlint.deployments.plans import kafka
+from momlint.deployments.plans.comparison import NEW_FOLDER, Item
+from momlint.deployments.plans.kafka import cluster_values, flow_values, server_values, topic_values
 from momlint.model.bridged.requirements import MirroredNames
 from momlint.model.facts import product_settings as facts
 from momlint.model.facts.images import KAFKA
+from momlint.model.recorded_plan import RecordedPlan, Values
+from momlint.model.topology.covering import as_expression
 from momlint.model.written_files import KAFKA_JOB
 from momlint.plan.design import OPERATOR, Design, Refusal, application_login, is_left_out, server_login
+from momlint.plan.kafka import records
 from momlint.plan.kafka.plan import Acl, flow_login, kafka_plan, planned_acls
 from momlint.plan.kafka.records import History, PlannedCluster, PlannedFlow, PlannedServer, changed_values, item_name
 from momlint.plan.kafka.settings import cluster_refusals, flow_refusals
-from momlint.plan.kafka.topics import Needs, Retention, TopicKey, existing_topics, planned_retentions
-from momlint.tools.compose.kafka_0_11 import plan_of_files
-from momlint.tools.compose.numbers import Numbers
+from momlint.plan.kafka.topics import (
+    DEFAULT_MILLISECONDS,
+    Needs,
+    Retention,
+    TopicKey,
+    existing_topics,
+    planned_retentions,
+    with_copied_retentions,
+)
 from momlint.tools.compose.project import (
     AUTHORITY_PATH,
     OWNER_FOLDER,
@@ -39,12 +52,13 @@ from momlint.tools.compose.project import (
     Condition,
     KeyStore,
     Mount,
+    Numbers,
     Port,
     Project,
     Refused,
     Service,
+    published_filters,
 )
-from momlint.tools.compose.publish_command import published_filters
 from momlint.tools.compose.text import rendered
 
 __all__ = ["plan_of_files", "project"]
@@ -79,6 +93,13 @@ _HEAP_MB: Final = 320
 _MEMORY_GB: Final = 0.5
 _STORE_PASSWORD: Final = "KEY_STORE_PASSWORD"
 
+_SERVER_MOUNT: Final = re.compile(r"(?m)\./([^/\s]+)/([^/\s]+)\.properties:/mnt/shared/config/")
+_SETTING: Final = re.compile(r"(?m)^([^#\s=]+) ?= ?(.*)$")
+_CREATION: Final = re.compile(
+    r"(?m)^create --topic (\S+) --replication-factor (\d+) --config min\.insync\.replicas=(\d+)"
+    r"(?: --config retention\.ms=(-?\d+))?$"
+)
+
 
 def project(design: Design, numbers: Numbers) -> Project:
     """Return the services and files of a design. Raises `Refused` and `TooLarge`."""
@@ -100,7 +121,7 @@ def project(design: Design, numbers: Numbers) -> Project:
     if flows:
         summary += f" and {counted(len({link.place for flow in flows.values() for link in flow.links}), 'link')}"
     history, mirrors = History(design.earlier), MirroredNames(design.net)
-    printer = _Printer(Project(summary, kinds=kafka_items.KINDS, settings_file=_BROKER_OVERRIDES), numbers, clusters)
+    printer = _Printer(Project(summary, kinds=kafka.KINDS, settings_file=_BROKER_OVERRIDES), numbers, clusters)
     acls, existing = planned_acls(clusters, flows.values(), mirrors), existing_topics(clusters, flows.values())
     retentions = planned_retentions(plan.clusters, [*flows.values()], mirrors, history)
     for cluster in clusters:
@@ -137,7 +158,7 @@ class _Printer:
             self._add_server(cluster, server, node_ids[server.name], voters)
         self._readiness[cluster.name] = {server.host: "service_healthy" for server in cluster.brokers}
         self._add_job(cluster)
-        self.project.items += kafka_items.server_items(cluster)
+        self.project.items += kafka.server_items(cluster)
         if cluster.non_voters and cluster.has_members:
             self._explain_voters(cluster, [server.host for server in controllers])
 
@@ -226,7 +247,7 @@ class _Printer:
         by_reason: dict[str, list[str]] = defaultdict(list)
         for line, reason in reasons.items():
             by_reason[reason].append(line)
-            self.project.items.append(Item(kafka_items.ACL, item_name(cluster.name, line), {}, cluster.place))
+            self.project.items.append(Item(kafka.ACL, item_name(cluster.name, line), {}, cluster.place))
         named = (topic for topic in cluster.topics.values() if not topic.is_wildcard)
         self.project.files[_plan_path(cluster)] = rendered(
             "kafka/plan.txt.j2",
@@ -237,7 +258,7 @@ class _Printer:
             acls=by_reason,
             revoked=[line for line in history.acls[cluster.name] if line not in reasons],
         )
-        self.project.items += kafka_items.topic_items(cluster, retentions, history.topics[cluster.name])
+        self.project.items += kafka.topic_items(cluster, retentions, history.topics[cluster.name])
 
     def add_flow(self, flow: PlannedFlow) -> None:
         """Add the file and the workers of a flow."""
@@ -265,7 +286,7 @@ class _Printer:
             text=_property_text,
         )
         self.project.files[path] = settings + _config_topic_setting(flow, settings)
-        self.project.items.append(kafka_items.flow_item(flow))
+        self.project.items.append(kafka.flow_item(flow))
         waits_for = self._readiness.get(flow.source.name, {}) | self._readiness.get(flow.target.name, {})
         comment = f"The flow {flow.name}."
         if workers:
@@ -412,3 +433,82 @@ def _notes(clusters: Sequence[PlannedCluster], left_out: Sequence[str]) -> Itera
     for cluster in clusters:
         if cluster.is_external and cluster.topics:
             yield f"Create {listed([*cluster.topics])} at the external cluster `{cluster.name}` yourself."
+
+
+def plan_of_files(design: Design, files: Mapping[str, str], _numbers: Numbers) -> RecordedPlan:
+    """Return the items of a folder's unedited `files`. Raises `Refused`."""
+    settings: dict[str, dict[str, dict[str, str]]] = defaultdict(dict)
+    for cluster, host in _SERVER_MOUNT.findall(files["compose.yaml"]):
+        settings[cluster][host] = dict(_SETTING.findall(files.get(f"{cluster}/{host}.properties", "")))
+    clusters, servers = {}, {}
+    for cluster, by_host in settings.items():
+        clusters[cluster] = _cluster(design, cluster, by_host)
+        for host, own in by_host.items():
+            # Only a broker publishes a port.
+            is_broker = re.search(rf"(?m):\d+\"\n +volumes:\n.*/{re.escape(host)}\.properties:", files["compose.yaml"])
+            servers[host] = server_values(cluster, own.get("broker.rack"), is_broker=is_broker is not None)
+    flows = dict(_flows(files))
+    is_durable = any(topic.durable for topic in design.topology.topics)
+    return {
+        records.CLUSTER: clusters,
+        records.SERVER: servers,
+        records.TOPIC: _topics(files, clusters, flows),
+        records.FLOW: {
+            name: flow_values((), keeps_names=_keeps_names(flow), is_durable=is_durable) for name, flow in flows.items()
+        },
+    }
+
+
+def _cluster(design: Design, name: str, by_host: Mapping[str, Mapping[str, str]]) -> Values:
+    """Return the values of a cluster. The file of any server has its voters."""
+    shared = next(filter(None, by_host.values()), {})
+    if not shared and len(by_host) > 1:
+        reason = f"only an unedited file of a server of `{name}` has its controllers"
+        raise Refused([Refusal(design.topology.place, reason, f"restore one of those files, or {NEW_FOLDER}")])
+    voters = re.findall(r"@([^:]+):", shared["controller.quorum.voters"]) if shared else [*by_host]
+    return cluster_values(voters, int(shared.get(facts.KAFKA_BROKER_RETENTION.name, DEFAULT_MILLISECONDS)))
+
+
+def _flows(files: Mapping[str, str]) -> Iterator[tuple[str, dict[str, str]]]:
+    """Yield the name and the settings of each flow."""
+    for path, text in files.items():
+        settings = dict(_SETTING.findall(text)) if path.endswith(".properties") else {}
+        if "clusters" in settings:
+            yield settings["clusters"].replace(", ", "->"), settings
+
+
+def _keeps_names(settings: Mapping[str, str]) -> bool:
+    return "replication.policy.class" in settings
+
+
+def _topics(
+    files: Mapping[str, str], clusters: Mapping[str, Values], flows: Mapping[str, Mapping[str, str]]
+) -> dict[str, Values]:
+    """Return the named topics. Each has one partition."""
+    replication: dict[TopicKey, tuple[int, int]] = {}
+    own: dict[TopicKey, Retention] = {}
+    names: dict[str, list[str]] = defaultdict(list)
+    for cluster, values in clusters.items():
+        for word, replicas, minimum, retention in _CREATION.findall(files.get(f"{cluster}/create-topics.sh", "")):
+            (name,) = shlex.split(word)
+            names[cluster].append(name)
+            replication[cluster, name] = int(replicas), int(minimum)
+            own[cluster, name] = Retention(int(retention or values["retention"]), "design" if retention else "brokers")
+    sources: dict[TopicKey, list[TopicKey]] = defaultdict(list)
+    for flow, settings in flows.items():
+        source, target = flow.split("->")
+        prefix = "" if _keeps_names(settings) else f"{source}."
+        if f"{flow}.{facts.MIRROR_SYNC_CONFIGS.name}" in settings:
+            continue
+        allowed, denied = (settings.get(f"{flow}.{key}", "") for key in ("topics", "topics.exclude"))
+        for name in names[source]:
+            if (target, prefix + name) in own and _is_listed(name, allowed) and not _is_listed(name, denied):
+                sources[target, prefix + name].append((source, name))
+    return {
+        records.item_name(*key): topic_values(1, *replication[key], retention)
+        for key, retention in with_copied_retentions(own, sources).items()
+    }
+
+
+def _is_listed(name: str, expressions: str) -> bool:
+    return bool(expressions) and share_a_name(expressions.replace(", ", "|").replace("\\\\", "\\"), as_expression(name))

@@ -3,42 +3,47 @@
 Links and applications have a listener each. That of the links replaces each client id with the login, so that no link
 can take the session of another. Applications choose their client ids, so their listener must refuse every link. It
 therefore trusts two self-signed certificates, and not the project's authority.
+
+Finds the items of a Mosquitto folder that release 0.11 has written. Its unedited files have one fixed form.
 """
 
 from __future__ import annotations
 
+import re
 import shlex
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from momlint.base.phrasing import counted, listed
 from momlint.base.progress import counting_in_step
 from momlint.base.versions import parse_version
-from momlint.deployments.plans.mosquitto_items import items_of, kinds_of, reminders
+from momlint.deployments.plans.comparison import NEW_FOLDER
+from momlint.deployments.plans.mosquitto import items_of, kinds_of, reminders
 from momlint.model.facts.images import MOSQUITTO
 from momlint.model.facts.nats_names import UniqueNames
 from momlint.model.facts.product_settings import MOSQUITTO_SAVE_SECONDS
-from momlint.model.written_files import UNSUBSCRIBING_PREFIX, WAITING_SCRIPT
+from momlint.model.recorded_plan import RecordedPlan
+from momlint.model.written_files import COMPOSE_FILE, UNSUBSCRIBING_PREFIX, WAITING_SCRIPT
 from momlint.plan.design import OPERATOR, Design, Refusal, application_login, image_refusals, server_login
 from momlint.plan.mosquitto.bridges import NamedBridge, default_local_id
 from momlint.plan.mosquitto.plan import MosquittoPlan, PlannedBroker, mosquitto_plan
-from momlint.tools.compose.mosquitto_of_0_11 import plan_of_files
-from momlint.tools.compose.numbers import Numbers
+from momlint.plan.mosquitto.sessions import DATABASE, OLD_SESSIONS, SESSION, Session, SessionLine, external_host
 from momlint.tools.compose.project import (
     AUTHORITY_PATH,
     Certificate,
     Client,
     Condition,
     Mount,
+    Numbers,
     Port,
     Project,
     Refused,
     Service,
     Trusted,
+    published_filters,
+    start_order,
 )
-from momlint.tools.compose.publish_command import published_filters
-from momlint.tools.compose.start_order import start_order
 from momlint.tools.compose.text import rendered
 
 __all__ = ["plan_of_files", "project"]
@@ -279,3 +284,86 @@ def _first_addresses(plan: MosquittoPlan) -> Iterator[tuple[str, str]]:
             first = plan.brokers[named.bridge.remotes[0]].server
             if len(named.bridge.remotes) > 1 and not first.is_external:
                 yield broker.server.host, first.host
+
+
+def plan_of_files(design: Design, files: Mapping[str, str], numbers: Numbers) -> RecordedPlan:
+    """Return the items of the unedited `files` of a folder. Raises `Refused` if one is missing."""
+    configs = {}
+    for host in re.findall(r"\./([^/:]+):/mosquitto/config", files[COMPOSE_FILE]):
+        path = f"{host}/mosquitto.conf"
+        if path not in files:
+            reason = f"only the unedited `{path}` of the last run has the names of that broker's sessions"
+            advice = f"restore that file, and keep your edits for `overrides/mosquitto`; or {NEW_FOLDER}"
+            raise Refused([Refusal(design.topology.place, reason, advice)])
+        configs[host] = files[path].split("\nconnection ")
+    databases = {
+        host: {"limit": _setting(general, "max_queued_messages")}
+        for host, (general, *_) in configs.items()
+        if _setting(general, "persistence")
+    }
+    folder = _Folder(files, {host: host in databases for host in configs})
+    sessions = [
+        session
+        for host, (_, *blocks) in configs.items()
+        for block in blocks
+        for session in folder.sessions(host, block)
+    ]
+    return {
+        DATABASE: databases,
+        SESSION: {session.name: session.values() for session in sessions},
+        OLD_SESSIONS: {host: {"design": ""} for host in databases},
+    }
+
+
+class _Folder:
+    """The files of a folder. `persistent` says for each of its brokers whether it saves its sessions."""
+
+    def __init__(self, files: Mapping[str, str], persistent: Mapping[str, bool]) -> None:
+        self._persistent = persistent
+        self._denials = {
+            section.partition("\n")[0]: tuple(_settings(section, "topic deny"))
+            for host in persistent
+            for section in files.get(f"{host}/acl", "").split("\nuser ")[1:]
+        }
+
+    def sessions(self, host: str, block: str) -> Iterator[Session]:
+        """Yield the sessions of the bridge whose text follows the word ``connection``."""
+        name = block.partition("\n")[0]
+        addresses = _setting(block, "address") or _setting(block, "addresses") or ""
+        remotes = tuple(map(self._host, addresses.split(" ")))
+        for sender, is_local in ((host, True), *((remote, False) for remote in remotes)):
+            clean = (is_local and _setting(block, "local_cleansession")) or _setting(block, "cleansession")
+            is_saved = self._persistent.get(sender, True) and clean != "true"
+            lines = tuple(_lines(block, "out" if is_local else "in"))
+            yield Session(
+                host=sender,
+                client_id=default_local_id(name) if is_local else name,
+                link=name,
+                is_local=is_local,
+                receivers=remotes if is_local else (host,),
+                lines=lines,
+                denials=self._denials.get(name, ()),
+                is_saved=is_saved,
+                subscriptions=tuple(sorted({line.filter for line in lines if is_saved})),
+            )
+
+    def _host(self, address: str) -> str:
+        host = address.rpartition(":")[0]
+        return host if host in self._persistent else external_host(address)
+
+
+def _lines(block: str, direction: str) -> Iterator[SessionLine]:
+    for value in _settings(block, "topic"):
+        pattern, stated, qos, *prefixes = ("" if word == '""' else word for word in value.split(" "))
+        if stated in (direction, "both"):
+            local, remote = prefixes or ("", "")
+            strip, add = (local, remote) if direction == "out" else (remote, local)
+            yield SessionLine(int(qos), strip + pattern, strip, add)
+
+
+def _settings(text: str, key: str) -> list[str]:
+    return re.findall(rf"(?m)^{key} (.*)$", text)
+
+
+def _setting(text: str, key: str) -> str | None:
+    return next(iter(_settings(text, key)), None)

@@ -1,22 +1,33 @@
-"""Prints the plan of a NATS design: a configuration file for each server, the streams, and the jobs of the start."""
+"""Prints the plan of a NATS design: a configuration file for each server, the streams, and the jobs of the start.
+
+Prints the two jobs of a NATS project. The first applies the streams, and the second waits for the links.
+
+Reads the streams and domains from the NATS files of release 0.11, whose list has no plan.
+"""
 
 from __future__ import annotations
 
 import json
+import re
 import shlex
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Final, NamedTuple
+from dataclasses import replace
+from typing import Final, Literal, NamedTuple
 
 from momlint.base.phrasing import counted, joined, listed
-from momlint.deployments.plans.nats_items import NatsItems, stream_definitions
-from momlint.model.facts.images import NATS
+from momlint.deployments.plans.comparison import NEW_FOLDER
+from momlint.deployments.plans.nats import NatsItems, server_values, stream_definitions, stream_values
+from momlint.model.facts.images import NATS, NATS_BOX
 from momlint.model.facts.nats_names import UniqueNames, token_of
 from momlint.model.facts.nats_settings import SYSTEM_ACCOUNT_NAME
+from momlint.model.recorded_plan import RecordedPlan, Values
+from momlint.model.written_files import WAITING_SCRIPT
 from momlint.plan.design import (
     OPERATOR,
     Design,
     Login,
+    Refusal,
     Server,
     application_login,
     is_host_name,
@@ -35,24 +46,23 @@ from momlint.plan.nats.plan import (
     nats_refusals,
     rack_tag,
 )
+from momlint.plan.nats.streams import DOMAIN, STREAM
 from momlint.prove.bridged.stores.streams import Source, Stream
-from momlint.tools.compose.nats_format_1 import plan_of_files
-from momlint.tools.compose.nats_jobs import Awaited, StreamLine, add_jobs
-from momlint.tools.compose.numbers import Numbers
 from momlint.tools.compose.project import (
     AUTHORITY_PATH,
     PLACEHOLDER_PASSWORD,
     Certificate,
     Client,
     Mount,
+    Numbers,
     Port,
     Project,
     Refused,
     Service,
+    published_filters,
+    start_order,
 )
-from momlint.tools.compose.publish_command import published_filters
-from momlint.tools.compose.start_order import start_order
-from momlint.tools.compose.text import rendered
+from momlint.tools.compose.text import comment, rendered
 
 __all__ = ["plan_of_files", "project"]
 
@@ -63,6 +73,8 @@ _OWNER_VARIABLES: Final = "overrides/brokers.env"
 #: Without its option, a server would be unhealthy while its cluster has no leader.
 _HEALTH_URL: Final = "http://127.0.0.1:8222/healthz?js-enabled-only=true"
 _CONTEXT_FILE: Final = "context.json"
+
+_CREATION_SCRIPT, _STREAM_LIST, _LINK_LIST = "create-streams.sh", "streams.txt", "links.txt"
 
 
 class _Right(NamedTuple):
@@ -383,3 +395,125 @@ def _client(certificate: Certificate, ports: Sequence[int] = (), inbox_prefix: s
     }
     text = json.dumps({key: value for key, value in context.items() if value}, indent=2)
     return Client(certificate, {_CONTEXT_FILE: text + "\n"})
+
+
+class StreamLine(NamedTuple):
+    """A stream in the list of the first job. The job's program describes each `kind`."""
+
+    kind: Literal["origin", "copy", "retired"]
+    urls: Sequence[str]
+    name: str
+    purpose: str
+
+
+class Awaited(NamedTuple):
+    """What must work before the clients start."""
+
+    #: Each host, with the numbers of the servers in its supercluster and of the leaf connections that those open.
+    servers: list[tuple[str, int, int]]
+    #: The URLs and the name of each stream whose sources must be active.
+    sources: list[tuple[str, str]]
+    #: The URLs and the name of each stream whose replicas must have its messages.
+    replicated: list[tuple[str, str]]
+
+
+def add_jobs(project: Project, streams: Sequence[StreamLine], awaited: Awaited) -> None:
+    """Add the jobs and their files to a project that has all its servers."""
+    names = UniqueNames()
+    for service in project.services:
+        names.take(service.name)
+    operator = Certificate(OPERATOR)
+    lines = [f"server {host} {servers} {leaves}\n" for host, servers, leaves in awaited.servers]
+    lines += (f"source {urls} {stream}\n" for urls, stream in awaited.sources)
+    lines += (f"replicas {urls} {stream}\n" for urls, stream in awaited.replicated)
+    project.files[_LINK_LIST] = "".join(lines)
+    project.files[WAITING_SCRIPT] = rendered("nats/wait-for-links.sh.j2", links=_LINK_LIST)
+    waiting = Service(
+        name=names.take("wait-for-links"),
+        image=NATS_BOX.reference(),
+        comment="Ends once the servers and their links have connected, and the sources copy.",
+        working_dir="/setup",
+        command=["sh", f"/setup/{WAITING_SCRIPT}"],
+        environment={"NATS_CA": AUTHORITY_PATH, "NATS_CERT": operator.path, "NATS_KEY": operator.path},
+        secrets=[operator],
+        mounts=_mounts(WAITING_SCRIPT, _LINK_LIST),
+        depends_on=dict.fromkeys((service.name for service in project.services), "service_started"),
+        runs_once=True,
+    )
+    if streams:
+        project.files[_CREATION_SCRIPT] = rendered("nats/create-streams.sh.j2")
+        project.files[_STREAM_LIST] = "".join(
+            f"# {comment(line.purpose)}.\n{line.kind} {','.join(line.urls)} {line.name}\n" for line in streams
+        )
+        definitions = ["streams"] if any(line.kind != "retired" for line in streams) else []
+        creating = replace(
+            waiting,
+            name=names.take("create-streams"),
+            comment="Brings the streams to their plan, and ends.",
+            command=["sh", f"/setup/{_CREATION_SCRIPT}"],
+            mounts=_mounts(_CREATION_SCRIPT, _STREAM_LIST, *definitions),
+        )
+        project.services.append(creating)
+        waiting = replace(waiting, depends_on={creating.name: "service_completed_successfully"})
+    project.services.append(waiting)
+
+
+def _mounts(*paths: str) -> list[Mount]:
+    return [Mount(path, f"/setup/{path}") for path in paths]
+
+
+def plan_of_files(design: Design, files: Mapping[str, str], _: Numbers) -> RecordedPlan:
+    """Return the items of a folder's unedited `files`. Raises `Refused` and `TooLarge`."""
+    brokers = range(len(design.topology.brokers))
+    broker_of = {server.host: broker for broker in brokers for server in servers_of(design, broker)}
+    compose = files["compose.yaml"]
+    with_volume = re.findall(r"(?m)^      - \"?(\S+)-data:/data", compose)
+    creations = re.findall(r"nats://([^:,]+):\S+ stream add --config (\S+)", files.get("create-streams.sh", ""))
+    needed = [*(f"servers/{host}.conf" for host in with_volume), *(path for _, path in creations)]
+    if "./create-streams.sh:" in compose:
+        needed.append("create-streams.sh")
+    if missing := [path for path in needed if path not in files]:
+        reason = f"only the unedited {listed(missing)} of the last run can show what the servers store"
+        raise Refused([Refusal(design.topology.place, reason, f"restore what you have changed, or {NEW_FOLDER}")])
+    streams = {}
+    for host, path in creations:
+        definition = json.loads(files[path])
+        streams[definition["name"]] = stream_values(design.net.names[broker_of[host]], definition)
+    configurations = {host: files[f"servers/{host}.conf"] for host in sorted(with_volume)}
+    record = {STREAM: streams, DOMAIN: dict(_domains(NatsPlan(design), configurations, broker_of))}
+    _require_all_streams(NatsPlan(design.after(record)))
+    return record
+
+
+def _domains(
+    plan: NatsPlan, configurations: Mapping[str, str], broker_of: Mapping[str, int]
+) -> Iterator[tuple[str, Values]]:
+    """Yield the domain of each supercluster. One without a leaf connection had none, and gets that of a new folder."""
+    groups: dict[frozenset[str], dict[str, Values]] = defaultdict(dict)
+    for host, text in configurations.items():
+        cluster = _string(r"^cluster \{\n  name: ", text)
+        # Each server has the name of its own cluster, and of every other in its supercluster.
+        clusters = frozenset(re.findall(r'(?m)^ +\{?name: ("(?:[^"\\]|\\.)*")', text) or [host])
+        groups[clusters][host] = server_values(_string("^server_name: ", text), cluster, _string(r"_tags: \[", text))
+    for servers in groups.values():
+        first = next(iter(servers))
+        brokers = sorted({plan.names[broker_of[host]] for host in servers})
+        name = _string("^  domain: ", configurations[first]) or plan.domains[broker_of[first]]
+        account = "SYS" if "\nsystem_account: SYS\n" in configurations[first] else SYSTEM_ACCOUNT_NAME
+        yield name, {"brokers": brokers, "servers": servers, "founders": len(servers), "system_account": account}
+
+
+def _string(before: str, text: str) -> str:
+    """Return the quoted text that follows a pattern, or an empty one."""
+    match = re.search(rf'(?m){before}("(?:[^"\\]|\\.)*")', text)
+    return json.loads(match[1]) if match else ""
+
+
+def _require_all_streams(plan: NatsPlan) -> None:
+    """Refuse a design that has lost a stream. The files do not say whether a durable route needs its messages."""
+    planned = {stream.name for stream in plan.layout.streams}
+    if lost := [name for name in plan.earlier.streams if name not in planned]:
+        topology = plan.design.topology
+        reason = f"the design has lost the stream `{lost[0]}`, and the list of 0.11 does not say who reads it"
+        advice = "render the design that wrote these files first, and change it afterwards"
+        raise Refused([Refusal(topology.section_places.get("topics", topology.place).key, reason, advice)])

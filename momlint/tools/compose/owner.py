@@ -21,8 +21,8 @@ from momlint.readers.formats.compose import MAIN_NAMES
 from momlint.readers.formats.compose.selection import OVERRIDE_NAMES
 from momlint.readers.formats.searched_folders import is_searched
 from momlint.readers.inputs.kinds import TOPOLOGY, classify
-from momlint.tools.compose.alone import open_alone
 from momlint.tools.compose.folder import Folder
+from momlint.tools.compose.opening import open_alone
 from momlint.tools.compose.project import OWNER_FOLDER, SECRETS_FOLDER
 
 _ADVICE: Final = "write to another folder with `-o`"

@@ -1,4 +1,10 @@
-"""Prints a design as the files of a Compose project."""
+"""Prints a design as the files of a Compose project.
+
+Gives each service a digest of the files that it mounts.
+
+Compose recreates a service only if its definition changes. A label with that digest is a part of the definition, so a
+changed file restarts exactly the services that read it.
+"""
 
 from __future__ import annotations
 
@@ -6,21 +12,24 @@ import hashlib
 import importlib
 import json
 import os
+import posixpath
 import re
+from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import chain, count
 from types import ModuleType
 from typing import Final
 
+import yaml
+
 from momlint.base.access import work_tree_of
 from momlint.findings.masking import mask
 from momlint.model.facts.images import BUSYBOX
-from momlint.model.topology.digest import digest_of_design
+from momlint.model.topology.named_files import digest_of_design
 from momlint.model.written_files import COMPOSE_FILE, LIST_FILE
 from momlint.plan.design import Design, Login, Refusal, all_servers, host_refusals
-from momlint.tools.compose.labels import labelled
-from momlint.tools.compose.numbers import Numbers
+from momlint.readers.formats.compose.selection import OVERRIDE_NAMES
 from momlint.tools.compose.project import (
     MOUNTED_SECRETS,
     OVERRIDE_FILE,
@@ -29,6 +38,7 @@ from momlint.tools.compose.project import (
     SECRETS_MARK,
     Certificate,
     Condition,
+    Numbers,
     Project,
     Refused,
     Service,
@@ -155,3 +165,57 @@ def _login_clashes(design: Design, project: Project) -> Iterator[Refusal]:
         if owners.setdefault(login.name.lower(), login) != login:
             reason = f"the files need the login `{login.name}` twice"
             yield Refusal(design.topology.place, reason, "rename a broker or a link")
+
+
+def labelled(services: Sequence[Service], files: Mapping[str, bytes]) -> list[Service]:
+    """Return the services with their `files_digest`. `files` has the folder as it will be, with the owner's files."""
+    digests = _digests(files)
+    overrides = _overrides(files)
+    result = []
+    for service in services:
+        of_owner = overrides.get(service.name, [])
+        paths = [*(mount.path for mount in service.mounts), *service.env_files]
+        paths += (posixpath.normpath(word.partition(":")[0]) for word in of_owner)
+        parts = [*(digests[path] for path in paths if path in digests), *of_owner]
+        digest = hashlib.sha256("\n".join(parts).encode()).hexdigest()[:16]
+        result.append(replace(service, files_digest=digest) if parts else service)
+    return result
+
+
+def _digests(files: Mapping[str, bytes]) -> dict[str, str]:
+    """Return a digest of each file and folder. A checkout may have changed the line ends."""
+    entries: dict[str, list[bytes]] = defaultdict(list)
+    for path in sorted(files):
+        entry = hashlib.sha256(path.encode(errors="replace") + b"\0" + files[path].replace(b"\r\n", b"\n")).digest()
+        parts = path.split("/")
+        for depth in range(1, len(parts) + 1):
+            entries["/".join(parts[:depth])].append(entry)
+    return {path: hashlib.sha256(b"".join(of_path)).hexdigest() for path, of_path in entries.items()}
+
+
+def _overrides(files: Mapping[str, bytes]) -> dict[str, list[str]]:
+    """Return the keys and values that the owner's override gives each service. Any of them may name a file."""
+    words: dict[str, list[str]] = defaultdict(list)
+    for name in OVERRIDE_NAMES:
+        for document in yaml.compose_all(files.get(name, b"")):
+            for service, definition in _entries(_entries(document).get("services")).items():
+                words[service] += _scalars(definition)
+    return words
+
+
+def _entries(node: yaml.Node | None) -> dict[str, yaml.Node]:
+    return {str(key.value): value for key, value in node.value} if isinstance(node, yaml.MappingNode) else {}
+
+
+def _scalars(top: yaml.Node) -> Iterator[str]:
+    """Yield the text of each key and value below a node. A node with several aliases comes once."""
+    seen: set[yaml.Node] = set()
+    waiting = [top]
+    while waiting:
+        node = waiting.pop()
+        if isinstance(node, yaml.ScalarNode):
+            yield node.value
+        elif node not in seen:
+            seen.add(node)
+            is_mapping = isinstance(node, yaml.MappingNode)
+            waiting += [part for pair in node.value for part in pair] if is_mapping else node.value

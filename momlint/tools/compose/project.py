@@ -1,14 +1,28 @@
-"""Defines a Compose project, which the module of each product fills from its plan."""
+"""Gives servers their node ids and published ports. A server keeps them in every later run.
+
+Chooses the topic of the printed command that publishes a message.
+
+Lets a broker start after the first address of its link, so that the link does not begin at a standby.
+
+Defines a Compose project, which the module of each product fills from its plan.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final, Literal, NamedTuple, TypeAlias
 
-from momlint.deployments.plans.items import Item, Kind
+from momlint.base.search import reachable
+from momlint.deployments.plans.comparison import Item, Kind
 from momlint.findings.settings import Setting
+from momlint.model.topology.resolved import Topology
 from momlint.plan.design import Login, Refusal
+
+#: The first published port. It lies below the ports that Linux gives to outgoing connections.
+FIRST_PORT: Final = 19000
+_PORTS: Final = "ports"
 
 #: What a service waits for in another one.
 Condition: TypeAlias = Literal["service_started", "service_healthy", "service_completed_successfully"]
@@ -25,6 +39,46 @@ OVERRIDE_FILE: Final = "compose.override.yaml"
 MOUNTED_SECRETS: Final = "/run/secrets"
 AUTHORITY_FILE: Final = "ca.crt"
 AUTHORITY_PATH: Final = f"{MOUNTED_SECRETS}/{AUTHORITY_FILE}"
+
+
+class Numbers:
+    """Series of numbers, each with one number for a name. `earlier` has the series of the last run.
+
+    The number of a removed server stays reserved, because a volume may still hold its node id.
+    """
+
+    def __init__(self, earlier: Mapping[str, Mapping[str, int]] | None = None) -> None:
+        self.series = {series: dict(numbers) for series, numbers in (earlier or {}).items()}
+        self._highest = {series: max(numbers.values()) for series, numbers in self.series.items() if numbers}
+
+    def port(self, name: str) -> int:
+        """Return the published port of a service. Give a second port of a service another name, such as ``a/http``."""
+        return self._number(_PORTS, name, FIRST_PORT)
+
+    def node_id(self, cluster: str, server: str) -> int:
+        """Return the id of a server in its cluster. The first one is 1."""
+        return self._number(f"node ids of {cluster}", server, 1)
+
+    def _number(self, series: str, name: str, first: int) -> int:
+        numbers = self.series.setdefault(series, {})
+        if name not in numbers:
+            numbers[name] = self._highest[series] = self._highest.get(series, first - 1) + 1
+        return numbers[name]
+
+
+def published_filters(topology: Topology) -> Iterator[tuple[int, str]]:
+    """Yield each publishing broker of each entry, with its filter. The entries with subscribers come first."""
+    for entry in sorted(topology.topics, key=lambda entry: not entry.subscribers):
+        yield from ((broker, entry.filter) for broker in entry.publishers)
+
+
+def start_order(first_addresses: Iterable[tuple[str, str]]) -> Mapping[str, dict[str, Condition]]:
+    """Return what each service waits for, given each with its first address. Omit a pair that closes a cycle."""
+    waits_for: dict[str, dict[str, Condition]] = defaultdict(dict)
+    for host, first in first_addresses:
+        if host not in reachable([first], lambda other: [*waits_for[other]]):
+            waits_for[host][first] = "service_started"
+    return waits_for
 
 
 class Refused(Exception):
@@ -160,7 +214,7 @@ class Service:
     runs_once: bool = False
     #: Whether it only shows that the others are ready.
     only_waits: bool = False
-    #: See `momlint.tools.compose.labels`.
+    #: See `momlint.tools.compose.printing`.
     files_digest: str = ""
 
     @property

@@ -1,19 +1,32 @@
-"""Prints the plan of a RabbitMQ design. The nodes of a broker share a folder, a certificate, a cookie and a job."""
+"""Prints the plan of a RabbitMQ design. The nodes of a broker share a folder, a certificate, a cookie and a job.
+
+Reads the plan of a RabbitMQ folder of release 0.11 from its files, because a list of format 1 records none.
+
+Prints the objects of a RabbitMQ broker for its ``definitions.json``.
+"""
 
 from __future__ import annotations
 
+import json
 import shlex
+from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import pairwise
-from typing import Final
+from typing import Any, Final
+
+import yaml
 
 from momlint.base.phrasing import counted, listed
-from momlint.deployments.plans.items import Item, Kind
-from momlint.deployments.plans.rabbitmq_items import BrokerItems, added_nodes, retired_objects
-from momlint.deployments.plans.rabbitmq_routes import DurableRoutes
+from momlint.deployments.plans.comparison import NEW_FOLDER, Item, Kind, next_record
+from momlint.deployments.plans.rabbitmq import BrokerItems, DurableRoutes, added_nodes, retired_objects
+from momlint.findings import Place
+from momlint.model.facts import rabbitmq_settings as facts
 from momlint.model.facts.images import RABBITMQ
-from momlint.model.topology.exchanges import Exchanges, exchanges_of
+from momlint.model.network.topics import words_of
+from momlint.model.recorded_plan import RecordedPlan
+from momlint.model.topology.exchanges import DEFAULT_EXCHANGE, Address, Exchanges, exchanges_of
+from momlint.model.written_files import COMPOSE_FILE
 from momlint.plan.design import (
     OPERATOR,
     Design,
@@ -26,11 +39,21 @@ from momlint.plan.design import (
     server_login,
     servers_of,
 )
-from momlint.plan.rabbitmq.definitions import Plan, permissions_of, reserved_endings
+from momlint.plan.rabbitmq.definitions import SHOVEL_PLUGIN, Plan, cluster_name, permissions_of, reserved_endings
 from momlint.plan.rabbitmq.links import PlannedLink, planned_links
-from momlint.plan.rabbitmq.objects import Definitions, Uris, free_name
+from momlint.plan.rabbitmq.objects import (
+    Binding,
+    Definitions,
+    Exchange,
+    Parameter,
+    Policy,
+    Queue,
+    QueueUse,
+    Uris,
+    free_name,
+    unescaped,
+)
 from momlint.plan.rabbitmq.settings import design_refusals, link_refusals, plan_refusals
-from momlint.tools.compose.numbers import Numbers
 from momlint.tools.compose.project import (
     AUTHORITY_PATH,
     OWNER_FOLDER,
@@ -38,14 +61,13 @@ from momlint.tools.compose.project import (
     Certificate,
     Client,
     Mount,
+    Numbers,
     Port,
     Project,
     Refused,
     Service,
+    published_filters,
 )
-from momlint.tools.compose.publish_command import published_filters
-from momlint.tools.compose.rabbitmq_definitions import EXTERNAL_USER, TLS_PORT, definitions_text, link_uri
-from momlint.tools.compose.rabbitmq_format_1 import plan_of_files
 from momlint.tools.compose.text import rendered
 
 __all__ = ["plan_of_files", "project"]
@@ -69,6 +91,14 @@ _INTER_NODE_TLS: Final = f"-proto_dist inet_tls -ssl_dist_optfile {_CONFIG_FOLDE
 _PLUGINS: Final = ("rabbitmq_auth_mechanism_ssl", "rabbitmq_management", "rabbitmq_prometheus")
 _COOKIE: Final = "RABBITMQ_ERLANG_COOKIE"
 _CLIENT_FILE: Final = "connect.py"
+
+_LINK_PLUGINS: Final = (SHOVEL_PLUGIN, facts.FEDERATION_PLUGIN)
+
+TLS_PORT: Final = 5671
+#: The user of the links that dial an external broker.
+EXTERNAL_USER: Final = "link"
+PLAIN_PORT: Final = 5672
+_VHOST: Final = "/"
 
 
 def project(design: Design, numbers: Numbers) -> Project:
@@ -329,3 +359,238 @@ def _publish_command(design: Design, plan: Plan, exchanges: Exchanges) -> str:
                 exchange = address.exchange if address.queue is None else ""
                 return shlex.join(["python3", script, name, exchange, key, "hello"])
     return ""
+
+
+def plan_of_files(design: Design, files: Mapping[str, str], _numbers: Numbers) -> RecordedPlan:
+    """Return the items of a folder's unedited `files`. Raises `Refused` if one of the definitions is missing."""
+    place = design.topology.place
+    hosts: dict[str, list[str]] = defaultdict(list)
+    for host, service in (yaml.load(files[COMPOSE_FILE], yaml.CSafeLoader)["services"] or {}).items():
+        hosts[service["volumes"][0].split("/")[1]].append(host)
+    brokers, users = {}, {}
+    for name in hosts:
+        if (path := f"{name}/definitions.json") not in files:
+            reason = f"only the unedited `{path}` of the last run has the names of the queues"
+            raise Refused([Refusal(place, reason, f"restore that file, or {NEW_FOLDER}")])
+        sections = defaultdict(list, json.loads(files[path]))
+        brokers[name], users[name] = _definitions(name, sections, place), [user["name"] for user in sections["users"]]
+        enabled = files.get(f"{name}/enabled_plugins")
+        brokers[name].plugins = {plugin for plugin in _LINK_PLUGINS if enabled is None or plugin in enabled}
+    links = _Links(brokers, _external_brokers(design) | {host: name for name in hosts for host in hosts[name]}, place)
+    for definitions in brokers.values():
+        links.add_queues_of(definitions)
+    source, items = BrokerItems(brokers.values(), {}), list[Item]()
+    for name, definitions in brokers.items():
+        items += source.of(
+            definitions, [f"rabbit@{host.partition('.')[0]}" for host in hosts[name]], users[name], place
+        )
+    return next_record({}, items)
+
+
+def _definitions(name: str, sections: Mapping[str, Sequence[Any]], place: Place) -> Definitions:
+    """Return the objects of a broker. Each queue with a binding counts as the subscribers', until a shovel reads it."""
+    definitions = Definitions(name)
+    for exchange in sections["exchanges"]:
+        alternate = exchange["arguments"].get("alternate-exchange")
+        definitions.exchanges[exchange["name"]] = Exchange(place, exchange["internal"], alternate)
+    for queue in sections["queues"]:
+        replicas = queue["arguments"].get(facts.QUEUE_SIZE.name, 1)
+        definitions.add_queue(queue["name"], Queue(place, replicas, is_quorum=replicas > 1))
+    for entry in sections["bindings"]:
+        binding = Binding(*(entry[key] for key in Binding._fields))
+        definitions.bindings[binding] = None
+        if binding.destination_type == "queue":
+            topic = Address(binding.source, words_of(binding.routing_key)).topic
+            topics = sorted([*definitions.uses[binding.destination].topics, topic])
+            definitions.uses[binding.destination] = QueueUse("subscribers", topics, durable=True)
+    for policy in sections["policies"]:
+        target = unescaped(policy["pattern"][1:-1])
+        definitions.policies[policy["name"]] = Policy(policy["apply-to"], target, policy["definition"])
+    for parameter in sections["parameters"]:
+        if parameter["component"] == "federation-upstream-set":
+            definitions.upstream_sets[parameter["name"]] = [member["upstream"] for member in parameter["value"]]
+        else:
+            links = definitions.shovels if parameter["component"] == "shovel" else definitions.upstreams
+            links[parameter["name"]] = Parameter("", OPERATOR, parameter["value"])
+    return definitions
+
+
+def _external_brokers(design: Design) -> dict[str, str]:
+    """Return the name of each external broker, by the addresses that a URI may have for it."""
+    return {
+        address.removesuffix(f":{PLAIN_PORT}"): cluster_name(design, number)
+        for number, broker in enumerate(design.topology.brokers)
+        if broker.external
+        for server in servers_of(design, number)
+        for address in server.addresses(PLAIN_PORT)
+    }
+
+
+class _Links:
+    """Finds the queues of the links. `names` has the broker at each address."""
+
+    def __init__(self, brokers: Mapping[str, Definitions], names: Mapping[str, str], place: Place) -> None:
+        self._brokers, self._names, self._place = brokers, names, place
+        #: The exchanges that pass messages to each queue and each exchange of a broker.
+        self._sources: dict[tuple[str, str, str], set[str]] = defaultdict(set)
+        for name, definitions in brokers.items():
+            for binding in definitions.bindings:
+                self._sources[name, binding.destination_type, binding.destination].add(binding.source)
+            for gate, exchange in definitions.exchanges.items():
+                if exchange.alternate is not None:
+                    self._sources[name, "exchange", exchange.alternate].add(gate)
+
+    def add_queues_of(self, owner: Definitions) -> None:
+        """State the use of the queues that a broker's links read."""
+        for shovel in owner.shovels.values():
+            self._add_shovel_queue(owner, shovel.value)
+        for policy in (policy for policy in owner.policies.values() if policy.apply_to == "exchanges"):
+            members = owner.upstream_sets.get(str(policy.definition.get("federation-upstream-set")))
+            for name in members or [str(policy.definition["federation-upstream"])]:
+                self._add_federation_queues(owner, policy.target, owner.upstreams[name].value)
+
+    def _add_shovel_queue(self, owner: Definitions, keys: Mapping[str, Any]) -> None:
+        queue = keys.get("src-queue", "")
+        exchanges = sorted({*self._origins(owner, "queue", queue)})
+        if not exchanges or keys["src-uri"] != "amqp://":
+            return
+        destination = [keys[key] for key in ("dest-exchange", "dest-exchange-key") if key in keys]
+        if "dest-queue" in keys:
+            destination = [DEFAULT_EXCHANGE, keys["dest-queue"]]
+        elif len(destination) == 1 and destination == exchanges:
+            destination = []
+        targets = [*dict.fromkeys([*owner.uses[queue].targets, *self._dialled(keys["dest-uri"])])]
+        owner.uses[queue] = QueueUse("shovel", targets=targets, destination=destination, exchanges=exchanges)
+
+    def _add_federation_queues(self, owner: Definitions, local: str, keys: Mapping[str, Any]) -> None:
+        remote = keys.get("exchange", local)
+        name = facts.federation_queue(remote, owner.name, local)
+        for source in filter(None, map(self._brokers.get, self._dialled(keys["uri"]))):
+            sizes = (own.definition.get("target-group-size") for own in source.policies.values() if own.target == name)
+            replicas = next((size for size in sizes if isinstance(size, int)), 1)
+            source.federation_queues[name] = Queue(self._place, replicas, is_quorum=replicas > 1)
+            source.uses[name] = QueueUse(
+                "federation",
+                targets=[owner.name],
+                destination=[local],
+                exchanges=[*dict.fromkeys(self._origins(source, "exchange", remote))] or [remote],
+                upstream_exchange=remote,
+            )
+
+    def _origins(self, broker: Definitions, kind: str, name: str) -> Iterator[str]:
+        """Yield the exchanges to which the messages of a queue or an internal exchange are published."""
+        for source in self._sources[broker.name, kind, name]:
+            yield from [*self._origins(broker, "exchange", source)] or [source]
+
+    def _dialled(self, uris: str | list[str]) -> list[str]:
+        if isinstance(uris, str):
+            uris = [uris]
+        addresses = (uri.rpartition("@")[2] for uri in uris)
+        return [*dict.fromkeys(self._names.get(address, address) for address in addresses)]
+
+
+def definitions_text(design: Design, definitions: Definitions) -> dict[str, list[str]]:
+    """Return the JSON text of each object, by the name of its section."""
+    return {name: [*map(_json, objects)] for name, objects in _sections(design, definitions).items() if objects}
+
+
+def link_uri(host: str, login: Login) -> str:
+    """Return the URI with which a link logs in to a written node, and verifies that node's certificate."""
+    path = Certificate(login).path
+    return (
+        f"amqps://{host}?auth_mechanism=external&certfile={path}&keyfile={path}"
+        f"&cacertfile={AUTHORITY_PATH}&verify=verify_peer&server_name_indication={host}&heartbeat=10"
+    )
+
+
+def _json(item: Mapping[str, object]) -> str:
+    """Return an object on one line. A shovel or an upstream has a line for each of its keys."""
+    value = item.get("value")
+    if not isinstance(value, dict):
+        return json.dumps(item, ensure_ascii=False)
+    start = _json({key: text for key, text in item.items() if key != "value"}).removesuffix("}")
+    lines = ",\n".join(f"  {_json({key: text})[1:-1]}" for key, text in value.items())
+    return f'{start}, "value": {{\n{lines}\n}}}}'
+
+
+def _sections(design: Design, definitions: Definitions) -> dict[str, list[dict[str, object]]]:
+    users = permissions_of(definitions)
+    objects = {
+        "exchanges": [*_exchanges(definitions)],
+        "queues": [*_queues(definitions)],
+        "bindings": [{**binding._asdict(), "arguments": {}} for binding in definitions.bindings],
+        "policies": [*_policies(definitions)],
+        "parameters": [*_parameters(design, definitions)],
+    }
+    return {
+        "vhosts": [{"name": _VHOST}],
+        # An empty hash matches no password.
+        "users": [
+            {"name": login.name, "password_hash": "", "tags": ["administrator"] if login == OPERATOR else []}
+            for login in users
+        ],
+        "permissions": [
+            {"vhost": _VHOST, "user": login.name, **patterns._asdict()} for login, patterns in users.items()
+        ],
+        **{name: [{"vhost": _VHOST, **item} for item in items] for name, items in objects.items()},
+    }
+
+
+def _exchanges(definitions: Definitions) -> Iterator[dict[str, object]]:
+    for name, exchange in definitions.exchanges.items():
+        yield {
+            "name": name,
+            "type": "topic",
+            "durable": True,
+            "auto_delete": False,
+            "internal": exchange.is_internal,
+            "arguments": {} if exchange.alternate is None else {"alternate-exchange": exchange.alternate},
+        }
+
+
+def _queues(definitions: Definitions) -> Iterator[dict[str, object]]:
+    for name, queue in definitions.queues.items():
+        arguments: dict[str, object] = {"x-queue-type": "classic"}
+        if queue.is_quorum:
+            arguments = {"x-queue-type": "quorum", "x-quorum-initial-group-size": queue.replicas}
+        yield {"name": name, "durable": True, "auto_delete": False, "arguments": arguments}
+
+
+def _policies(definitions: Definitions) -> Iterator[dict[str, object]]:
+    for name, policy in definitions.policies.items():
+        yield {
+            "name": name,
+            "apply-to": policy.apply_to,
+            "pattern": policy.pattern,
+            "priority": 0,
+            "definition": policy.definition,
+        }
+
+
+def _parameters(design: Design, definitions: Definitions) -> Iterator[dict[str, object]]:
+    for name, upstream in definitions.upstreams.items():
+        yield {"component": "federation-upstream", "name": name, "value": _with_uris(design, upstream)}
+    for name, members in definitions.upstream_sets.items():
+        value = [{"upstream": member} for member in members]
+        yield {"component": "federation-upstream-set", "name": name, "value": value}
+    for name, shovel in definitions.shovels.items():
+        yield {"component": "shovel", "name": name, "value": _with_uris(design, shovel)}
+
+
+def _with_uris(design: Design, parameter: Parameter) -> dict[str, object]:
+    """Return the keys of a link with its URIs. One without a host is the link's own node, and needs no login."""
+    value = {**parameter.value}
+    for key, item in parameter.value.items():
+        if isinstance(item, Uris):
+            uris = [*_uris(design, item.brokers, parameter.login)] or ["amqp://"]
+            value[key] = uris[0] if len(uris) == 1 else uris
+    return value
+
+
+def _uris(design: Design, brokers: Sequence[int], login: Login) -> Iterator[str]:
+    for server in (server for broker in brokers for server in servers_of(design, broker)):
+        if not server.is_external:
+            yield link_uri(server.host, login)
+            continue
+        for address in server.addresses(PLAIN_PORT):
+            yield f"amqp://{EXTERNAL_USER}:{PLACEHOLDER_PASSWORD}@{address.removesuffix(f':{PLAIN_PORT}')}"

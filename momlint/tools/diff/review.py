@@ -21,18 +21,14 @@ from momlint.base.phrasing import listed
 from momlint.findings import Report
 from momlint.findings.change_records import FLOW_KINDS, ClientChange, DeploymentChanges, FlowChange, Review
 from momlint.findings.verdict import State
-from momlint.tools.diff.backlog_changes import backlog_changes
-from momlint.tools.diff.client_review import ClientReview, WorkingLinks, in_order
-from momlint.tools.diff.content import content_changes, message_changes
-from momlint.tools.diff.entry_changes import entry_changes, entry_labels, promise_changes
-from momlint.tools.diff.fact_review import FactReview, drop_moved_facts
-from momlint.tools.diff.filter_values import value_changes
-from momlint.tools.diff.further_faults import FurtherFaults
+from momlint.tools.diff.clients import ClientReview, WorkingLinks, in_order
+from momlint.tools.diff.content import content_changes, message_changes, value_changes
+from momlint.tools.diff.entries import backlog_changes, entry_changes, entry_labels, promise_changes
+from momlint.tools.diff.facts import FactReview, drop_moved_facts
 from momlint.tools.diff.matching import Matches, matched_brokers
-from momlint.tools.diff.requirement_changes import RequirementVersion, requirement_changes
+from momlint.tools.diff.requirements import FurtherFaults, RequirementVersion, requirement_changes
 from momlint.tools.diff.stores import strengthened_stores, weakened_stores
-from momlint.tools.flow.evaluation import evaluation_of
-from momlint.tools.flow.topology import OpenedTopology
+from momlint.tools.flow.topology import OpenedTopology, evaluation_of
 
 _Change = TypeVar("_Change")
 

@@ -19,8 +19,7 @@ from momlint.findings import Finding, Span
 from momlint.findings.masking import unmasked
 from momlint.findings.masking.lengths import before_masks
 from momlint.findings.masking.text import words_in
-from momlint.findings.masking.understood import excerpt_lines
-from momlint.findings.masking.unread import texts_of
+from momlint.findings.masking.understood import excerpt_lines, texts_of
 from momlint.model.units import first_file
 from momlint.tools.fixing.bridged import BridgedFixer
 from momlint.tools.fixing.corrections import clean_up, fix_root_causes

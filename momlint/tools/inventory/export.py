@@ -34,8 +34,8 @@ from momlint.findings import Place, Report
 from momlint.findings.masking import mask
 from momlint.model.opened import Opened, real_location
 from momlint.model.topology import LoadedTopology, Topology
+from momlint.model.topology.export import masked_topology
 from momlint.model.topology.files import is_address
-from momlint.model.topology.masking import masked_topology
 from momlint.model.topology.resolved import LinkFilter
 from momlint.model.units import Unit, first_file
 from momlint.report.placing import with_stated_columns

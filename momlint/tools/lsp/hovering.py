@@ -1,8 +1,12 @@
-"""Build the hover text for findings, brokers and topics."""
+"""Build the hover text for findings, brokers and topics.
+
+Find the key of the topology file under the cursor, and build its hover text.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING
 
 from momlint.answers.records import Route, RouteAnswer
 from momlint.base.errors import InputTooLarge
@@ -12,11 +16,18 @@ from momlint.findings import Finding
 from momlint.findings.catalogue import Rule
 from momlint.model.facts.stores import ClusterMember
 from momlint.model.failures import describe_uplinks
+from momlint.model.topology.key_reference import TopologyKey, all_keys
 from momlint.model.topology.membership import declared_members
 from momlint.model.topology.resolved import Topology
 from momlint.rules.wording import described_level
 from momlint.source.node_names import sought_noun
+from momlint.source.yaml_nodes import MappingNode, Node, SequenceNode
 from momlint.tools.flow.wording import names_of
+from momlint.tools.lsp.completing import models_at
+
+if TYPE_CHECKING:
+    from momlint.findings import Position, Span
+
 
 #: The maximum length of each list in a hover.
 _MOST = 12
@@ -203,3 +214,36 @@ def _code(name: str) -> str:
 def _plain(text: str) -> str:
     """Escape Markdown syntax other than backticks."""
     return "".join("\\" + letter if letter in "\\*_[]<>#" else letter for letter in text)
+
+
+def key_at(node: Node | None, place: Position, path: tuple[str | int, ...] = ()) -> tuple[TopologyKey, Span] | None:
+    """Return the key of the schema at a position below `node`, with its span. `path` is the key path of `node`."""
+    if node is None or not node.span.start <= place <= node.span.end:
+        return None
+    if isinstance(node, SequenceNode):
+        for index, item in enumerate(node.items):
+            if found := key_at(item, place, (*path, index)):
+                return found
+    elif isinstance(node, MappingNode):
+        for name, value in node.pairs():
+            if name.span.start <= place <= name.span.end:
+                key = _key_of(node, path, name.text)
+                return None if key is None else (key, name.span)
+            if found := key_at(value, place, (*path, name.text)):
+                return found
+    return None
+
+
+def _key_of(mapping: MappingNode, path: tuple[str | int, ...], name: str) -> TopologyKey | None:
+    """Return the key `name` of the model that has the most keys of a mapping. A name that the user chose gives None."""
+    keys = set(all_keys())
+    written = [key.text for key, _ in mapping.pairs()]
+    models = [model for model in models_at(path) if TopologyKey(model, name) in keys]
+    if not models:
+        return None
+    return TopologyKey(max(models, key=lambda model: sum(TopologyKey(model, key) in keys for key in written)), name)
+
+
+def on_key(key: TopologyKey) -> str:
+    """Return Markdown that explains a key, with an example."""
+    return f"**key `{key.name}`**: {key.values}\n\n{key.meaning}\n\n```yaml\n{key.example()}\n```"

@@ -12,12 +12,12 @@ from pygls.exceptions import JsonRpcException
 
 from momlint.checking import Unit
 from momlint.findings import Position, Span
-from momlint.model.topology.keys.reference import TopologyKey
+from momlint.model.topology.key_reference import TopologyKey
 from momlint.model.topology.load import LoadedTopology
 from momlint.tools.fixing.renaming import NameOccurrence, RenameRefused, rename
 from momlint.tools.lsp.completing import DeclaredNames, names_in, offers, word_before
 from momlint.tools.lsp.editor import Editor, range_of, uri_of
-from momlint.tools.lsp.keys import key_at
+from momlint.tools.lsp.hovering import key_at
 from momlint.tools.lsp.texts import EditorEdit, EditorPosition, EditorRange, EditorText
 
 _OFFERED = {

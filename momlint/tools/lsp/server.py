@@ -1,26 +1,47 @@
 """Handle Language Server Protocol requests with pygls.
 
-pygls runs in a background thread. Checks and fixes run as jobs in the main thread (see `momlint.tools.lsp.working`).
+pygls runs in a background thread. Checks and fixes run as jobs in the main thread (see `momlint.tools.lsp.server`).
 Each edit marks its document as *dirty*, cancels the running jobs and schedules a check of the units that the dirty
 documents belong to.
 
 The server uses full document synchronisation. Documents are small, and this avoids disagreements about line endings.
+
+Offers standard input as a stream that the server can end.
+
+pygls reads in a pool thread, and Python waits for that thread when it exits. A read of standard input itself would
+keep an interrupted server alive until the editor closes it.
+
+Run cancellable jobs one at a time in the main thread.
+
+Only the main thread can be interrupted by signals, which both timeouts and cancellation use. Another thread talks to
+the editor. An interrupted job must leave no partial state.
 """
 
 from __future__ import annotations
 
+import _thread
 import asyncio
 import functools
+import io
+import os
+import queue
+import signal
+import socket
+import sys
 import threading
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from concurrent.futures import Future
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from functools import partial
+from types import FrameType
 from typing import Any, BinaryIO, TypeVar
 
 from lsprotocol import types as lsp
 from pygls.lsp.server import LanguageServer
 
 from momlint.base.access import CONFIGURATIONS
+from momlint.base.clock import is_importing
 from momlint.base.errors import UsageError
 from momlint.checking import Options, Unit
 from momlint.findings import Finding, Report
@@ -30,12 +51,9 @@ from momlint.report.causes import by_cause
 from momlint.tools.lsp.editor import Editor, path_of, range_of, uri_of
 from momlint.tools.lsp.fixes import FixAction, fix_all, is_fixable, without_comment
 from momlint.tools.lsp.folder import Folder
-from momlint.tools.lsp.hovering import on_end, on_finding, on_topic
-from momlint.tools.lsp.keys import on_key
+from momlint.tools.lsp.hovering import on_end, on_finding, on_key, on_topic
 from momlint.tools.lsp.name_requests import NameRequests
-from momlint.tools.lsp.standard_input import closable_input
 from momlint.tools.lsp.texts import EditorRange, EditorText
-from momlint.tools.lsp.working import AGAIN, CancellableJob, Worker
 from momlint.version import __version__
 
 T = TypeVar("T")
@@ -48,6 +66,9 @@ _COMPOSE_INPUTS = (".env", ".env.*", "*.env", "Dockerfile*", "*.[Dd]ockerfile", 
 _SETUP_INPUTS = ("*.{md,txt,rst,adoc,mk,jwt,creds}", "README", "{[Mm]ake,[Jj]ust,Jenkins}file")
 _PACKAGING = ("yaml", "yml", "sh", "bash", "tf", "tofu", "tfvars", "j2", "tpl", "tmpl", "template", "ini", "env")
 _FIX_ALL = f"{lsp.CodeActionKind.SourceFixAll.value}.momlint"
+
+#: The interval for repeating a cancellation, in seconds. The signal is ignored during imports.
+AGAIN = 0.02
 
 
 @dataclass(slots=True)
@@ -430,3 +451,114 @@ def _by_file(report: Report) -> dict[str, list[Finding]]:
 
 def _is_asked_for(only: Sequence[str], kind: str) -> bool:
     return not only or any(kind == prefix or kind.startswith(f"{prefix}.") for prefix in only)
+
+
+@contextmanager
+def closable_input() -> Iterator[BinaryIO]:
+    """Yield a copy of standard input. Its reader gets the end of the file when the block ends."""
+    sender, receiver = socket.socketpair()
+
+    def end() -> None:
+        with suppress(OSError):  # The other thread has ended it already.
+            sender.shutdown(socket.SHUT_WR)
+
+    def copy() -> None:
+        try:
+            with suppress(BrokenPipeError):  # The server has stopped.
+                while chunk := os.read(sys.stdin.fileno(), io.DEFAULT_BUFFER_SIZE):
+                    sender.sendall(chunk)
+        finally:
+            end()
+
+    threading.Thread(target=copy, name="standard input", daemon=True).start()
+    try:
+        yield receiver.makefile("rb")
+    finally:
+        end()
+
+
+# Cancellation has a signal of its own. A shared handler could not tell overlapping cancellations from Ctrl-C.
+if sys.platform == "win32":
+    _CANCEL = signal.SIGBREAK
+else:
+    _CANCEL = signal.SIGUSR1
+
+
+class Superseded(BaseException):
+    """Cancels the running job. It is not an `Exception`, so that only `Worker` catches it."""
+
+
+class CancellableJob:
+    """A queued action. Its `future` gets None if the job is interrupted, and is cancelled if it never starts."""
+
+    def __init__(self, action: Callable[[], Any]) -> None:
+        self.action = action
+        self.future: Future[Any] = Future()
+        self.unwanted = False
+
+
+class Worker:
+    """A job queue. Call `run` in the main thread and the other methods in another thread."""
+
+    def __init__(self) -> None:
+        self._jobs: queue.SimpleQueue[CancellableJob | None] = queue.SimpleQueue()
+        self._current: CancellableJob | None = None
+
+    def submit(self, action: Callable[[], T]) -> CancellableJob:
+        """Queue an action and return its job."""
+        job = CancellableJob(action)
+        self._jobs.put(job)
+        return job
+
+    def drop(self, job: CancellableJob) -> None:
+        """Cancel a queued or running job. The call may be repeated until the job ends."""
+        job.unwanted = True
+        if self._current is job:
+            _thread.interrupt_main(_CANCEL)
+
+    def stop(self) -> None:
+        """Cancel the running job and make `run` return."""
+        self._jobs.put(None)
+        job = self._current
+        if job is not None:
+            self.drop(job)
+
+    def run(self) -> None:
+        """Run jobs until `stop` is called."""
+        before = signal.signal(_CANCEL, self._interrupted)
+        try:
+            while (job := self._next()) is not None:
+                self._do(job)
+        finally:
+            signal.signal(_CANCEL, before)
+
+    def _next(self) -> CancellableJob | None:
+        while True:
+            try:
+                # Use a timeout, because some systems delay signals while a thread waits for a lock.
+                return self._jobs.get(timeout=1)
+            except queue.Empty:
+                continue
+
+    def _do(self, job: CancellableJob) -> None:
+        if job.unwanted or not job.future.set_running_or_notify_cancel():
+            job.future.cancel()
+            return
+        try:
+            try:
+                self._current = job
+                result = job.action()
+            finally:
+                self._current = None
+        except Superseded:
+            self._current = None
+            job.future.set_result(None)
+        except Exception as error:  # noqa: BLE001  the future passes the error to the caller
+            job.future.set_exception(error)
+        else:
+            job.future.set_result(result)
+
+    def _interrupted(self, _number: int, frame: FrameType | None) -> None:
+        job = self._current
+        if job is not None and job.unwanted and not is_importing(frame):
+            raise Superseded

@@ -1,22 +1,129 @@
-"""Format the attributes of brokers, links and topics as YAML, so that form values compare with current values."""
+"""Show and write the ``backlog`` of a link.
+
+The form has the fields ``max_messages`` and ``max_age``. With ``by_direction``, they apply from the first end to the
+second, and ``max_messages_back`` and ``max_age_back`` apply in reverse.
+
+Read and change the form fields that show a key as it is written, so that a pattern such as ``shop-*`` stays one.
+
+The schema decides whether such a field is a text, a count, a flag or a list of names.
+
+Format the attributes of brokers, links and topics as YAML, so that form values compare with current values.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, TypeAlias
+from collections.abc import Iterable, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
+from momlint.model.topology.key_reference import TopologyKey
+from momlint.model.topology.rewriting import route_of
 from momlint.model.topology.written_entries import topic_entry
 from momlint.source.quoting import yaml_list, yaml_name
+from momlint.source.yaml_nodes import MappingNode, Node, ScalarNode, SequenceNode
+from momlint.tools.studio.request_values import word
 
 if TYPE_CHECKING:
+    from momlint.findings import Place
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.model import BrokerEntry
     from momlint.model.topology.resolved import Broker, Link, LinkFilter, Topic
+
+
+LIMIT_KEYS: Final = ("max_messages", "max_age")
+
+BROKER_KEYS: Final = ("zone", "cluster", "rack", "roles")
+LINK_KEYS: Final = ("durable",)
+TOPIC_KEYS: Final = (
+    "arrives_as",
+    "never",
+    "never_others",
+    "replicas",
+    "min_insync_replicas",
+    "placement",
+    "durable",
+    "max_outage",
+    "rate",
+)
+
+#: A text or a list of names. None is a value that no field can show, which a form leaves unchanged.
+WrittenValue: TypeAlias = "str | list[str] | None"
 
 #: YAML values by attribute name. None means that the attribute is omitted.
 Attributes: TypeAlias = "dict[str, str | None]"
 #: The form's value for a ``tolerate`` that is no single word. The form leaves that unchanged.
 AS_WRITTEN = "as-written"
+
+
+def backlog_form(link: Link, tail: str, head: str) -> dict[str, Any]:
+    """Return the values of the backlog's fields."""
+    is_by_direction = any(backlog.sender is not None for backlog in link.backlogs)
+    forth = link.backlog_from(tail)
+    back = link.backlog_from(head) if is_by_direction else None
+    form: dict[str, Any] = {"by_direction": is_by_direction}
+    for key in LIMIT_KEYS:
+        form[key] = str(getattr(forth, key, None) or "")
+        form[f"{key}_back"] = str(getattr(back, key, None) or "")
+    return form
+
+
+def written_backlog(form: Mapping[str, Any], tail: str, head: str, *, one_way: bool) -> str | None:
+    """Return the fields of a form as the YAML of ``backlog``, or None if they are empty."""
+    forth = _limits(form, "")
+    if form.get("by_direction") is not True:
+        return forth
+    back = None if one_way else _limits(form, "_back")
+    return flow({yaml_name(f"{tail}->{head}"): forth, yaml_name(f"{head}->{tail}"): back}) or None
+
+
+def _limits(form: Mapping[str, Any], suffix: str) -> str | None:
+    texts = {key: word(form, key + suffix) for key in LIMIT_KEYS}
+    return flow({key: text if text.isdecimal() else quoted(text) for key, text in texts.items()}) or None
+
+
+def written_values(loaded: LoadedTopology, place: Place, keys: Iterable[str]) -> dict[str, WrittenValue]:
+    """Return the values of some keys in the entry at `place`. A missing key has an empty text."""
+    document, path = route_of(place)
+    entry = loaded.documents[document][1].find(path)
+    nodes = {name.text: value for name, value in entry.pairs()} if isinstance(entry, MappingNode) else {}
+    return {key: value_of(nodes[key]) if key in nodes else "" for key in keys}
+
+
+def value_of(node: Node) -> WrittenValue:
+    """Return the text of a scalar, or the names in a list. A form separates names with commas."""
+    if isinstance(node, ScalarNode):
+        return "" if node.value is None else node.text
+    if not isinstance(node, SequenceNode):
+        return None
+    names = [item.text for item in node.items if isinstance(item, ScalarNode) and "," not in item.text]
+    return names if len(names) == len(node.items) else None
+
+
+def changed_attributes(model: str, asked: Mapping[str, WrittenValue], before: Mapping[str, WrittenValue]) -> Attributes:
+    """Return the YAML of each value in `asked` that differs from the one `before`. `model` names the schema."""
+    attributes: Attributes = {}
+    for key, value in asked.items():
+        if value is None or (value or "") == (before.get(key) or ""):
+            continue
+        if isinstance(value, list):
+            attributes[key] = yaml_list(value) if value else None
+        elif value and takes(TopologyKey(model, key), "integer"):
+            attributes[key] = str(int(value))
+        elif value and takes(TopologyKey(model, key), "boolean"):
+            attributes[key] = value
+        else:
+            attributes[key] = quoted(value)
+    return attributes
+
+
+def takes(key: TopologyKey, json_type: str) -> bool:
+    """Return whether a key takes values of a JSON type, such as ``array``."""
+    pending: list[dict[str, Any]] = [key.schema]
+    while pending:
+        schema = pending.pop()
+        if schema.get("type") == json_type:
+            return True
+        pending += (*schema.get("anyOf", ()), *schema.get("oneOf", ()))
+    return False
 
 
 def broker_attributes(broker: Broker | BrokerEntry) -> Attributes:

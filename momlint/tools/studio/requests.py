@@ -11,37 +11,36 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple, get_args
 
 from momlint.model.facts.forwarding import FORWARDING
-from momlint.model.topology.keys.reference import TopologyKey
-from momlint.model.topology.sections.failures_model import ToleratedWord
+from momlint.model.topology.key_reference import TopologyKey
+from momlint.model.topology.sections.failures import ToleratedWord
 from momlint.source.patching import Unpatchable
 from momlint.source.quoting import yaml_list
 from momlint.tools.studio.attributes import (
     AS_WRITTEN,
+    BROKER_KEYS,
+    LIMIT_KEYS,
+    LINK_KEYS,
+    TOPIC_KEYS,
     Attributes,
+    WrittenValue,
+    backlog_form,
     broker_attributes,
+    changed_attributes,
     figure,
     filter_of,
     link_attributes,
     list_of,
     per_direction,
     quoted,
-    topic_attributes,
-    written_tolerate,
-)
-from momlint.tools.studio.backlogs import LIMIT_KEYS, backlog_form, written_backlog
-from momlint.tools.studio.editing import Editing
-from momlint.tools.studio.failure_sets import SetKind
-from momlint.tools.studio.request_values import RequestRefused, names, number, whole, word
-from momlint.tools.studio.tolerances import CASE_KEYS
-from momlint.tools.studio.written_fields import (
-    BROKER_KEYS,
-    LINK_KEYS,
-    TOPIC_KEYS,
-    WrittenValue,
-    changed_attributes,
     takes,
+    topic_attributes,
+    written_backlog,
+    written_tolerate,
     written_values,
 )
+from momlint.tools.studio.editing import Editing
+from momlint.tools.studio.failures import CASE_KEYS, SetKind
+from momlint.tools.studio.request_values import RequestRefused, names, number, whole, word
 
 if TYPE_CHECKING:
     from momlint.model.topology.resolved import Topology

@@ -1,43 +1,51 @@
 """Answer the requests of a studio session, and check its document after each change.
 
 Edits stay in memory until the user saves. Saving writes only the topology's own files, inside its folder.
+
+Open a design without the deployment that it describes, so that an edit sees only what the file writes.
+
+Apply the repair that the check has tried for a finding.
 """
 
 from __future__ import annotations
 
 import os
 from collections import deque
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any, TypeAlias
 
 from momlint.base.phrasing import joined
 from momlint.base.writing import FileChanged, Rewrite, rewrite_files
+from momlint.checking.advice.trials import key_of
 from momlint.checking.units import units_of
 from momlint.findings.masking.text import map_strings, mask
+from momlint.model.opened import Opened
+from momlint.model.topology.load import read_documents
+from momlint.model.topology.short_forms.products import expand_product
 from momlint.report.causes import by_cause
-from momlint.source.patching import Unpatchable
+from momlint.source.patching import Patches, Unpatchable
+from momlint.source.reader import read_any
+from momlint.tools.fixing.bridged import apply_repairs
 from momlint.tools.fixing.renaming import RenameRefused, applied, rename, uses
-from momlint.tools.studio.designs import open_design
-from momlint.tools.studio.document import Conflict, Document
-from momlint.tools.studio.editing import Editing
-from momlint.tools.studio.forms import forms
-from momlint.tools.studio.invalid_values import require_valid_values
-from momlint.tools.studio.merging import hunks
-from momlint.tools.studio.repairs import describe_repair, repaired
+from momlint.tools.fixing.trials import Checker, FixTrials
+from momlint.tools.studio.document import Conflict, Document, hunks
+from momlint.tools.studio.editing import Editing, rename_bridged_topic
+from momlint.tools.studio.forms import forms, require_valid_values
 from momlint.tools.studio.request_values import InvalidField, RequestRefused, names, whole, word
 from momlint.tools.studio.requests import EditRequest, Renamed, lost_specifications, parse_edit
-from momlint.tools.studio.topic_renaming import rename_bridged_topic
 from momlint.tools.view.gathering import PageContent, PageOptions, SimulatedFailure, gather, open_unit, redraw
 from momlint.tools.view.page import data_of
 
 if TYPE_CHECKING:
     from momlint.base.access import Access
     from momlint.checking import Options
-    from momlint.model.opened import Opened
+    from momlint.findings import Finding
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.resolved import Link
+    from momlint.source.workspace import Workspace
+
 
 #: The session recognises this many requests with typed text if they come again.
 _MAX_WRITTEN = 1_000
@@ -476,3 +484,54 @@ ACTIONS: dict[str, Callable[[StudioSession, Mapping[str, Any]], str]] = {
     "/undo": StudioSession.undo,
     "/save": StudioSession.save,
 }
+
+
+def open_design(file: str, workspace: Workspace) -> Opened:
+    """Load each document of a topology file as if it had no ``deployment``. Raise `OSError` if it is unreadable."""
+    access = workspace.topology_access(file)
+    source = read_any(access.read(file), file)
+    designs = []
+    for loader in read_documents(source, access):
+        # `read_documents` leaves these two steps until the deployed brokers are known.
+        if loader.is_manifest():
+            loader.checked[:] = loader.without_selectors(loader.checked)
+            expand_product(loader.checked)
+        designs.append(loader.resolve("design", None))
+    return Opened(source, designs)
+
+
+def describe_repair(finding: Finding, editable: Collection[str]) -> str:
+    """Return the instruction of a finding's repair, or an empty string if it has none in the `editable` files."""
+    cause = finding.root_cause
+    if cause is not None and cause.edits:
+        return cause.instruction if all(edit.file in editable for edit in cause.edits) else ""
+    if finding.repair is not None and finding.file in editable:
+        return joined([edit.text for edit in finding.repair.edits])
+    return ""
+
+
+def repaired(finding: Finding, topology_file: str, options: Options, contents: Mapping[str, bytes]) -> dict[str, bytes]:
+    """Return the files that the repair of a finding changes, or raise `Unpatchable`."""
+    cause = finding.root_cause
+    if cause is not None and cause.edits:
+        patches = {edit.file: Patches(contents[edit.file]) for edit in cause.edits}
+        for edit in cause.edits:
+            patches[edit.file].replace(edit.span, edit.text)
+        return {file: own.made() for file, own in patches.items()}
+
+    checker = Checker(options)
+    checker.register(topology_file, contents)
+    before = checker.current(topology_file, contents)
+    # The fixer skips each finding for which it has a reason, and records one if a repair fails.
+    reasons: dict[tuple[object, ...], str] = {key_of(other): "" for other in before.findings}
+    # A finding that stands for all those of one root cause may have moved to the line of that cause.
+    grouped = finding.repeats if cause is not None else ()
+    key = key_of(next((own for own in grouped if own.repair == finding.repair), finding))
+    reasons.pop(key, None)
+    after = apply_repairs(FixTrials(checker, topology_file, safe=False), before, reasons)
+    edited = {file: content for file, content in after.contents.items() if content != contents.get(file)}
+    if not edited:
+        raise Unpatchable(reasons.get(key) or "the repair changes nothing")
+    if others := sorted(edited.keys() - contents.keys()):
+        raise Unpatchable(f"it would change {joined(others)}; run `momlint fix`")
+    return edited

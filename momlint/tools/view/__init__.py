@@ -10,7 +10,7 @@ chooses their detail and layout, and `momlint.tools.view.page` and `momlint.tool
 - `momlint.tools.view.designs` places the boxes of a design on a grid of its sites and zones, with the plan's contents.
 - Graphviz lays out other diagrams, because it reserves room for labels and ships in a wheel, whereas ELK needs Java or
   JavaScript. It receives only numbers, so it never parses a user's text. It cannot keep boxes in place, so each edit
-  gets a new layout, and the page holds one layout for each way to expand brokers. `momlint.tools.view.anchoring` fits
+  gets a new layout, and the page holds one layout for each way to expand brokers. `momlint.tools.view.arranging` fits
   the case of a finding into the opening picture of an overview. The script arranges opened stacks in rows.
 - The diagram is SVG, which has tooltips and style sheets, although a canvas would be faster for thousands of brokers.
 """

@@ -1,31 +1,75 @@
 """Turn the brokers, links, clients and parts of a diagram into labelled shapes with positions.
 
 A *part* is an exchange, queue, topic or cluster member inside a broker. An *expanded* broker shows its parts.
+
+Lay out the case of a finding on top of the opening picture, so that the reader keeps their bearings.
+
+Each box of a case is a *piece* of a box of the opening picture, its *origin*. A box that stays whole, and the rest of a
+stack, keep the position of their origin. The brokers that leave a stack take the nearest free places, preferably in
+the stack's own layer. A link whose ends stay keeps its path. All lengths are in pixels.
+
+``templates/web/view.anchoring.js`` applies the same rules to the cases that have no layout in the page.
+
+Place the members of clusters below the flow of messages, with a row for each cluster and a frame for each zone.
+
+Members have no links, so they need no graph layout. All lengths are in pixels.
 """
 
 from __future__ import annotations
 
+import math
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
-from itertools import islice
+from itertools import islice, product
 from typing import NamedTuple
 
 from momlint.base.phrasing import counted
 from momlint.findings.masking import mask
-from momlint.tools.view.anchoring import KeptFrame, Piece, lay_out_anchored
 from momlint.tools.view.clients import client_groups
-from momlint.tools.view.compact import lay_out_compactly
-from momlint.tools.view.connecting import Wire
-from momlint.tools.view.curves import Area, Point, area_around, enters, grown, overlap, point_at
-from momlint.tools.view.form import ClientLink, Picture, Shape
+from momlint.tools.view.connectors import (
+    Area,
+    Board,
+    Point,
+    Wire,
+    area_around,
+    around_all,
+    contains,
+    enters,
+    grown,
+    overlap,
+    point_at,
+    points_of,
+    straight_between,
+)
+from momlint.tools.view.form import ClientLink, Picture, Shape, Zone
 from momlint.tools.view.grouping import common_text, framed_sites
-from momlint.tools.view.labels import MAX_LINES, Label, fitting_characters, label_of, shortened
-from momlint.tools.view.layout import DiagramLayout, Edge, Frame, lay_out, on_circle
-from momlint.tools.view.member_rows import MemberBox, add_member_rows
+from momlint.tools.view.layout import (
+    CASE_HEIGHT,
+    MARGIN,
+    MAX_ROUTED,
+    WIDTH,
+    DiagramLayout,
+    Edge,
+    Frame,
+    lay_out,
+    lay_out_compactly,
+    on_circle,
+)
 from momlint.tools.view.overview import MAX_NAMED, Overview, loop_at
 from momlint.tools.view.roles import role_lines
 from momlint.tools.view.shapes import extra_width, legend_of, outline
-from momlint.tools.view.sheets import ClientConnector, DrawnBox, DrawnConnector, DrawnZone, Sheet
+from momlint.tools.view.sheets import (
+    MAX_LINES,
+    ClientConnector,
+    DrawnBox,
+    DrawnConnector,
+    DrawnZone,
+    Label,
+    Sheet,
+    fitting_characters,
+    label_of,
+    shortened,
+)
 
 _BOX_PADDING, _LINK_PADDING = (22, 12), (8, 4)
 #: The space between the frame of a site and its boxes. The caption stands in it.
@@ -38,6 +82,24 @@ _BADGE_SHARES, _BADGE_RADIUS = (0.5, 0.3, 0.7, 0.2, 0.8, 0.1), 8
 _FEW_BOXES = 4
 #: A layout shows this many parts at most. The others of each shape share a box.
 MAX_PARTS = 60
+
+#: The least space between two boxes, and between two that a link joins.
+_GAP, _LINKED_GAP = 16, 46
+#: The distances from its origin that are tried for a piece: within the layer, and towards another layer.
+_ACROSS, _ALONG = range(-600, 601, 8), range(-240, 241, 40)
+#: A step towards another layer is as bad as this many within the layer.
+_ALONG_COST = 3
+#: A piece goes this much further to stay on the screen.
+_OFF_SCREEN = 200
+#: The share with which the distance to the first neighbour of a piece counts, which decides the side of its origin.
+_PULL = 0.15
+
+_MEMBER_MARGIN, _MEMBER_GAP, _CAPTION, _BOX_HEIGHT = 24.0, 8.0, 24.0, 26.0
+_PADDING = (28, 0)
+#: A row continues on a new line before it gets wider than this.
+_MAX_WIDTH = 1_000
+#: The number of members that stand side by side before those of a zone are stacked.
+_SIDE_BY_SIDE = 4
 
 
 class _Node(NamedTuple):
@@ -500,3 +562,196 @@ def _client_connector(connector: DrawnConnector, links: Sequence[ClientLink]) ->
         brokers=tuple(sorted({link.broker for link in links})),
         is_standby=all(link.is_standby for link in links),
     )
+
+
+class Piece(NamedTuple):
+    """A box of a case. `origin` is an index into the boxes of the opening picture."""
+
+    origin: int
+    size: Point
+    brokers: int
+
+
+class KeptFrame(NamedTuple):
+    """The `area` of a frame in the opening picture, which grows until it has a `margin` around some pieces."""
+
+    area: Area
+    pieces: Sequence[int]
+    margin: int
+
+
+def lay_out_anchored(
+    opening: Sheet,
+    pieces: Sequence[Piece],
+    edges: Sequence[Edge],
+    frames: Sequence[KeptFrame],
+    kept: Sequence[Wire | None],
+) -> DiagramLayout:
+    """Place the `pieces` and their links. `kept` has the opening picture's wire for each edge whose ends stay.
+
+    Earlier edges get the better paths and the first choice of room for their labels.
+    """
+    screen = _screen(opening)
+    centres = _centres(opening, pieces, edges, frames, screen)
+    boxes = [area_around(centre, piece.size) for centre, piece in zip(centres, pieces, strict=True)]
+    areas = [around_all([frame.area, *(grown(boxes[box], frame.margin) for box in frame.pieces)]) for frame in frames]
+    if len(edges) > MAX_ROUTED:
+        wires = [Wire(straight_between(boxes[edge.tail], boxes[edge.head])) for edge in edges]
+    else:
+        bounds = around_all([screen, *(grown(area, MARGIN) for area in (*boxes, *areas))])
+        wires = _wires(Board(boxes, areas, bounds), edges, kept)
+    drawn = [*boxes, *areas, *(wire.label for wire in wires if wire.label)]
+    for wire in wires:
+        drawn += ((*point, 0, 0) for point in points_of(wire.path))
+    # The badges of a case reach beyond their boxes.
+    left, top, width, height = around_all([(0, 0, opening.width, opening.height), grown(around_all(drawn), MARGIN / 2)])
+    labels = [wire.label_centre for wire in wires]
+    return DiagramLayout(
+        centres, [wire.path for wire in wires], labels, width, height, frames=areas, corner=(left, top)
+    )
+
+
+def _screen(opening: Sheet) -> Area:
+    """Return the area around the opening picture that is legible without scrolling."""
+    size = max(WIDTH - 2 * MARGIN, opening.width), max(CASE_HEIGHT - 2 * MARGIN, opening.height)
+    return area_around((opening.width / 2, opening.height / 2), size)
+
+
+def _centres(
+    opening: Sheet, pieces: Sequence[Piece], edges: Sequence[Edge], frames: Sequence[KeptFrame], screen: Area
+) -> list[Point]:
+    by_origin: dict[int, list[int]] = defaultdict(list)
+    for number, piece in enumerate(pieces):
+        by_origin[piece.origin].append(number)
+    neighbours: list[list[int]] = [[] for _ in pieces]
+    for edge in edges:
+        neighbours[edge.tail].append(edge.head)
+        neighbours[edge.head].append(edge.tail)
+    axis = 0 if opening.is_top_down else 1
+
+    centres: dict[int, Point] = {}
+    wishes: dict[int, Point] = {}
+    for origin, numbers in by_origin.items():
+        home = opening.boxes[origin].x, opening.boxes[origin].y
+        largest = max(numbers, key=lambda number: pieces[number].brokers)
+        if len(numbers) == 1 or pieces[largest].brokers > 1:
+            centres[largest] = home
+            wishes |= {number: home for number in numbers if number != largest}
+            continue
+        # A stack that dissolves becomes a row around its position.
+        gap = _LINKED_GAP if set(neighbours[largest]).intersection(numbers) else _GAP
+        step = max(pieces[number].size[axis] for number in numbers) + gap + 1
+        for position, number in enumerate(numbers):
+            wishes[number] = _moved(home, axis, (position - (len(numbers) - 1) / 2) * step, 0)
+
+    for number, wish in wishes.items():
+        obstacles = [grown(frame.area, _GAP / 2) for frame in frames if number not in frame.pieces]
+        for other, centre in centres.items():
+            gap = _LINKED_GAP if other in neighbours[number] else _GAP
+            obstacles.append(grown(area_around(centre, pieces[other].size), gap))
+        # The first link of a piece is on the path of the case.
+        pulling = next((centres[other] for other in neighbours[number] if other in centres), wish)
+        centres[number] = _free_place(wish, pieces[number].size, axis, obstacles, pulling, screen)
+    return [centres[number] for number in range(len(pieces))]
+
+
+def _free_place(wish: Point, size: Point, axis: int, obstacles: Sequence[Area], pulling: Point, screen: Area) -> Point:
+    """Return the best centre near `wish` at which a box avoids the `obstacles`. A layer extends along `axis`."""
+    best, least = None, math.inf
+    for across, along in sorted(product(_ACROSS, _ALONG), key=_distance):
+        if _distance((across, along)) >= least:
+            break
+        centre = _moved(wish, axis, across, along)
+        area = area_around(centre, size)
+        if any(overlap(area, obstacle) for obstacle in obstacles):
+            continue
+        cost = _distance((across, along)) + _OFF_SCREEN * (not contains(screen, area))
+        cost += _PULL * math.dist(centre, pulling)
+        if cost < least:
+            best, least = centre, cost
+    if best is None:
+        _, top, _, height = around_all(obstacles)
+        return wish[0], top + height + size[1]
+    return best
+
+
+def _distance(offset: Point) -> float:
+    return abs(offset[0]) + _ALONG_COST * abs(offset[1])
+
+
+def _moved(point: Point, axis: int, across: float, along: float) -> Point:
+    right, down = (across, along) if axis == 0 else (along, across)
+    return round(point[0] + right, 1), round(point[1] + down, 1)
+
+
+def _wires(board: Board, edges: Sequence[Edge], kept: Sequence[Wire | None]) -> list[Wire]:
+    """Keep the wires that no piece obstructs, and draw the others. A kept label gives way to a new link."""
+    wires: dict[int, Wire] = {}
+    for number, (edge, wire) in enumerate(zip(edges, kept, strict=True)):
+        if wire and board.judge(wire, edge.tail, edge.head).is_clear:
+            wires[number] = wire
+    for wire in wires.values():
+        board.add(Wire(wire.path))
+    new = [number for number in range(len(edges)) if number not in wires]
+    for number, choice in zip(new, board.connect([edges[number].request for number in new]), strict=True):
+        wires[number] = choice.wire
+    for number, wire in wires.items():
+        board.remove(wire if number in new else Wire(wire.path))
+        if wire.label and not board.is_free(wire.label):
+            wires[number] = Wire(wire.path, board.label_area(wire.path, wire.label[2:]))
+        board.add(wires[number])
+    return [wires[number] for number in range(len(edges))]
+
+
+class MemberBox(NamedTuple):
+    """The box of one member, or of the surplus members of a large cluster. `parts` has their indices."""
+
+    parts: list[int]
+    label: Label
+
+
+def add_member_rows(picture: Picture, sheet: Sheet, boxes: Sequence[MemberBox]) -> None:
+    """Add the boxes and their zones at the bottom of `sheet`, and enlarge it."""
+    if not boxes:
+        return
+    rows: dict[int, dict[Zone | None, list[MemberBox]]] = defaultdict(lambda: defaultdict(list))
+    for box in boxes:
+        first = picture.parts[box.parts[0]]
+        rows[first.broker][first.zone if len(box.parts) == 1 else None].append(box)
+    headings = {broker: Label(["members of", shortened(mask(picture.brokers[broker].id))]) for broker in rows}
+    heading_width = max(heading.size(_PADDING)[0] for heading in headings.values())
+    box_width = max(box.label.size(_PADDING)[0] for box in boxes)
+    for broker in sorted(rows, key=lambda broker: picture.brokers[broker].id):
+        top = sheet.height
+        _add_row(sheet, rows[broker], start=_MEMBER_MARGIN + heading_width, box_width=box_width)
+        sheet.headings += headings[broker].placed(
+            (round(_MEMBER_MARGIN + heading_width / 2, 1), (top + sheet.height) / 2)
+        )
+        sheet.height = round(sheet.height + 2 * _MEMBER_GAP, 1)
+
+
+def _add_row(sheet: Sheet, zones: dict[Zone | None, list[MemberBox]], *, start: float, box_width: float) -> None:
+    """Add the members of one cluster. `start` is the left edge of the first zone."""
+    most_lines = math.ceil(sum(map(len, zones.values())) / _SIDE_BY_SIDE)
+    inset = _CAPTION if any(zones) else _MEMBER_GAP
+    left, top = start, sheet.height
+    for zone in sorted(zones, key=lambda zone: (zone is None, zone.caption if zone else "")):
+        boxes, caption = zones[zone], Label([shortened(zone.caption) if zone else ""])
+        columns = math.ceil(len(boxes) / most_lines)
+        width = round(max(columns * (box_width + _MEMBER_GAP) + _MEMBER_GAP, caption.size(_PADDING)[0]), 1)
+        height = inset + math.ceil(len(boxes) / columns) * (_BOX_HEIGHT + _MEMBER_GAP)
+        if left > start and left + width > _MAX_WIDTH:
+            left, top = start, sheet.height + _MEMBER_GAP
+        for position, box in enumerate(boxes):
+            line, column = divmod(position, columns)
+            x = round(left + _MEMBER_GAP + column * (box_width + _MEMBER_GAP) + box_width / 2, 1)
+            y = round(top + inset + line * (_BOX_HEIGHT + _MEMBER_GAP) + _BOX_HEIGHT / 2, 1)
+            path = outline("member", (x, y), (box_width, _BOX_HEIGHT))
+            sheet.part_boxes.append(DrawnBox(box.parts, x, y, box_width, _BOX_HEIGHT, box.label.placed((x, y)), path))
+        if zone is not None:
+            members = [part for box in boxes for part in box.parts]
+            label = caption.placed((round(left + width / 2, 1), top + _CAPTION / 2))
+            sheet.zones.append(DrawnZone(members, (round(left, 1), top, width, height), label, zone.is_fixed))
+        sheet.width = max(sheet.width, round(left + width + _MEMBER_MARGIN, 1))
+        sheet.height = max(sheet.height, top + height)
+        left += width + 2 * _MEMBER_GAP

@@ -2,10 +2,14 @@
 
 Such a topology has no failure scenarios. The diagram shows the filter of each link, and one route for each publisher
 and subscriber of a requirement. `momlint.tools.view.gathering` calls `draw`.
+
+Describe the filter policies and event patterns of AWS for the labels of links.
 """
 
 from __future__ import annotations
 
+import json
+import math
 from collections import Counter
 from collections.abc import Mapping
 from itertools import islice
@@ -13,12 +17,24 @@ from typing import TYPE_CHECKING, Final
 
 from momlint.base.clock import limited
 from momlint.base.rule_files import traits_of
+from momlint.findings.masking import mask
 from momlint.findings.verdict import Condition, Standing
 from momlint.model.network.content import passage_of
+from momlint.readers.products.aws.filters.model import (
+    AnythingBut,
+    FieldAbsent,
+    Keyword,
+    OneOf,
+    Present,
+    Range,
+    TextTest,
+    UnknownTest,
+)
+from momlint.readers.products.aws.messages import field_name
+from momlint.readers.products.aws.model import AwsLink
 from momlint.rules.content import RouteCheck
 from momlint.tools.flow.conditions import CheckedCondition
 from momlint.tools.view.conditions import FORWARDS, HopConditions
-from momlint.tools.view.content_filters import filter_lines
 from momlint.tools.view.drawing import add_topics, drawn
 from momlint.tools.view.form import (
     DrawnPath,
@@ -35,11 +51,17 @@ from momlint.tools.view.requirements import MAX_ROUTES, Traced, add_requirements
 if TYPE_CHECKING:
     from momlint.findings.verdict import RequirementState
     from momlint.model.network.content import ContentNetwork, Path
+    from momlint.model.network.model import Passage
     from momlint.model.network.network import Link
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.resolved import Topic
+    from momlint.readers.products.aws.filters.model import FilterCondition, Test
+
 
 _UNSTATED: Final = CheckedCondition(Condition.FILTER, Standing.ASSUMED, "it is unknown whether the message passes")
+
+#: A field with several values has a line for each if they need more characters than this.
+_ONE_LINE = 40
 
 
 def draw(
@@ -158,3 +180,54 @@ def _path(network: ContentNetwork, topic: Topic, source: str, goal: str) -> tupl
     link, cause = obstacles[0]
     before = _path(network, topic, source, link.tail)[0] if link.tail != source else ()
     return (*before, link), cause.reason
+
+
+def filter_lines(passage: Passage) -> tuple[str, ...]:
+    """Describe the messages that a link selects, with secrets masked. A link without a filter has no lines."""
+    link = passage.selector
+    if not isinstance(link, AwsLink) or link.selector is None:
+        return ("unknown filter",) if passage.filter else ()
+    lines: list[str] = []
+    for alternatives in link.selector.pattern.filters:
+        for position, conditions in enumerate(alternatives):
+            alternative_lines = [line for condition in conditions for line in _lines(condition)]
+            if position > 0 and alternative_lines:
+                alternative_lines[0] = f"or {alternative_lines[0]}"
+            lines += alternative_lines
+    return tuple(map(mask, lines))
+
+
+def _lines(condition: FilterCondition) -> list[str]:
+    field, values = field_name(condition.field), [*map(_words, condition.tests)]
+    line = f"{field}: {', '.join(values)}" if field else ", ".join(values)
+    if len(line) <= _ONE_LINE or len(values) == 1:
+        return [line]
+    return [f"{field}: {values[0]}", *(f"or {value}" for value in values[1:])]
+
+
+def _words(test: Test) -> str:
+    match test:
+        case TextTest():
+            return "*".join(test.parts) + (" (any case)" if test.ignore_case else "")
+        case Range():
+            return _range(test)
+        case Keyword():
+            return json.dumps(test.value)
+        case AnythingBut():
+            return "not " + " or ".join(map(_words, test.tests))
+        case OneOf():
+            return ", ".join(map(_words, test.tests))
+        case Present() | FieldAbsent():
+            return "(present)" if isinstance(test, Present) else "(absent)"
+    return "(unknown)" if isinstance(test, UnknownTest) else str(test)
+
+
+def _range(test: Range) -> str:
+    if test.low == test.high:
+        return f"{test.low:.15g}"
+    bounds = []
+    if math.isfinite(test.low):
+        bounds.append(f"{'≥' if test.includes_low else '>'} {test.low:.15g}")
+    if math.isfinite(test.high):
+        bounds.append(f"{'≤' if test.includes_high else '<'} {test.high:.15g}")
+    return " and ".join(bounds) or "(any number)"

@@ -11,9 +11,9 @@ from momlint.base.errors import InputTooLarge, ReplayError, TooLarge
 from momlint.base.phrasing import counted, listed
 from momlint.base.rule_files import traits_of
 from momlint.findings.masking import mask
-from momlint.tools.view.labels import CHARACTER
+from momlint.tools.view.counterexamples import Index, shown
 from momlint.tools.view.scenarios import failure_in
-from momlint.tools.view.showing import Index, shown
+from momlint.tools.view.sheets import CHARACTER
 
 if TYPE_CHECKING:
     from momlint.answers.records import Answers

@@ -11,12 +11,14 @@ A page has these limits:
 - Routes of a routed topology: Those of about 200 brokers, if brokers times subscribing brokers exceed 5,000,000.
 - Rows of the table of a routed topology: 5,000.
 - Scenarios whose affected brokers are all marked: 200, or four if a routed topology has only a sample or no topics.
+
+Gives a diagram a sample of a topology file with large tables. The verdict and the findings cover all its topics.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Collection, Hashable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from itertools import count
@@ -35,23 +37,21 @@ from momlint.model.units import first_file
 from momlint.report.causes import by_cause
 from momlint.rules.analysers import analysers_of, complete
 from momlint.source.garbage_collector import collector_paused
-from momlint.tools.view.broker_sets import add_broker_sets
-from momlint.tools.view.cases import add_service_levels, add_worst_cases
 from momlint.tools.view.clients import add_clients
+from momlint.tools.view.counterexamples import Index, case_of, first_error, mark_faults, mark_routes
 from momlint.tools.view.designs.selection import choose_design
-from momlint.tools.view.finding_cases import case_of
 from momlint.tools.view.form import DrawOptions, Picture, SourceLocations
-from momlint.tools.view.large_tables import open_sample, sample_notes
 from momlint.tools.view.levels import arrange
 from momlint.tools.view.merging import merged
+from momlint.tools.view.overview import add_broker_sets
 from momlint.tools.view.parts import add_parts
-from momlint.tools.view.requirements import records_of
-from momlint.tools.view.showing import Index, first_error, mark_faults, mark_routes
+from momlint.tools.view.requirements import add_service_levels, add_worst_cases, records_of
 
 if TYPE_CHECKING:
     from momlint.findings import Finding, Report
     from momlint.model.opened import Opened
     from momlint.model.topology.load import LoadedTopology
+
 
 #: The maximum number of topologies on one page.
 MAX_TOPOLOGIES = 30
@@ -429,3 +429,22 @@ def _failure(
     failed_links = tuple(sorted(links[name] for name in supposed.links if name in links))
     failed_brokers = tuple(sorted(brokers[name] for name in supposed.brokers if name in brokers))
     return (failed_links, failed_brokers) if failed_links or failed_brokers else None
+
+
+def open_sample(file: str, options: Options, pairs: Iterable[Sequence[str]]) -> tuple[Opened, FileResult]:
+    """Check a file by class. Open its network with the failing topics, and with some between each pair of brokers."""
+    from momlint.checking.checked_tables import check_tables
+    from momlint.checking.large_tables.samples import drawn_sample
+
+    result, opened, catalogue = check_tables(file, options)
+    if catalogue is not None:
+        opened = drawn_sample(catalogue, result, pairs).opened()
+    return opened, result
+
+
+def sample_notes(loaded: LoadedTopology, result: FileResult) -> list[str]:
+    """Return a note if a topology is only a sample of the file that has the `result`."""
+    if not result.rows_by_class or loaded.topology is None:
+        return []
+    shown = f"{len(loaded.topology.topics):,} of {result.summary.topics:,} requirements"
+    return [f"Showing the filters and routes of {shown}: those of failing classes, and the first on each link."]

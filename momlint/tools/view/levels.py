@@ -11,13 +11,12 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from momlint.tools.view.arranging import MAX_PARTS, Arrangement, CaseArrangement, OverviewArrangement
-from momlint.tools.view.broker_sets import MAX_BOXES, MAX_VALUES
-from momlint.tools.view.curves import crossings
-from momlint.tools.view.designs.drawing import draw_design
+from momlint.tools.view.connectors import crossings
+from momlint.tools.view.designs.grid import draw_design
 from momlint.tools.view.form import Focus, Picture
 from momlint.tools.view.grouping import groups
 from momlint.tools.view.layout import CASE_HEIGHT, HEIGHT, MAX_ROUTED, DiagramLayout
-from momlint.tools.view.overview import Overview
+from momlint.tools.view.overview import MAX_BOXES, MAX_VALUES, Overview
 from momlint.tools.view.sheets import Sheet
 
 #: A diagram opens with all brokers expanded if it then has at most this many boxes, apart from cluster members.

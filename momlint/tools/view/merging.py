@@ -15,15 +15,17 @@ from momlint.tools.view.damage import joined_damage
 from momlint.tools.view.form import (
     DrawnFlows,
     DrawnPath,
+    DrawnRequirement,
     DrawnScenario,
+    LostMessage,
     Pair,
     PairDelivery,
     Picture,
+    RequirementSummary,
     RouteEnd,
     StateKind,
 )
 from momlint.tools.view.requirements import describe_scenarios
-from momlint.tools.view.results import DrawnRequirement, LostMessage, RequirementSummary
 
 
 class _ScenarioKey(NamedTuple):

@@ -2,6 +2,8 @@
 
 All data is embedded as JSON or escaped by the template. Styles and scripts are inline, and the content security policy
 blocks everything else.
+
+Choose the title of a page.
 """
 
 from __future__ import annotations
@@ -9,37 +11,37 @@ from __future__ import annotations
 import base64
 import hashlib
 import json
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Hashable, Sequence
 from typing import TYPE_CHECKING, Any, TypeAlias
 
 from momlint.base import resources
 from momlint.base.escaping import json_printable, printable
+from momlint.base.phrasing import counted, joined
 from momlint.base.rendering import template
 from momlint.findings import Span
 from momlint.findings.masking import mask, mask_lines
 from momlint.findings.masking.lengths import shortened_line, shortened_span
-from momlint.findings.masking.understood import excerpt_lines
-from momlint.findings.masking.unread import texts_of
+from momlint.findings.masking.understood import excerpt_lines, texts_of
 from momlint.model.facts.forwarding import FORWARDING, LINK_KINDS
+from momlint.readers.products.registry import PRODUCTS
 from momlint.report.causes import by_cause, summary_by_cause
-from momlint.report.deployments import DEPLOYMENTS_SHOWN
+from momlint.report.obstacles import DEPLOYMENTS_SHOWN
 from momlint.report.requirements import worst_first
 from momlint.report.wording import shown_verdict
+from momlint.tools.view.counterexamples import BROKEN, RISK, FindingCase, Index, case_of
 from momlint.tools.view.damage import described, harms_of
 from momlint.tools.view.designs.marks import marks_of
-from momlint.tools.view.finding_cases import BROKEN, RISK, FindingCase, case_of
 from momlint.tools.view.grouping import common_text
 from momlint.tools.view.masking import masked
-from momlint.tools.view.showing import Index
 from momlint.version import __version__
 
 if TYPE_CHECKING:
     from momlint.findings import Finding, Related, Report
-    from momlint.tools.view.form import DrawnPath, DrawnScenario, Pair, PairDelivery, Picture
+    from momlint.tools.view.form import DrawnPath, DrawnScenario, Pair, PairDelivery, Picture, WorstCase
     from momlint.tools.view.gathering import PageContent
-    from momlint.tools.view.results import WorstCase
     from momlint.tools.view.sheets import Sheet
+
 
 #: For each file and line number, the masked lines from which the page takes that line.
 _Excerpts: TypeAlias = dict[str, dict[int, Sequence[str]]]
@@ -68,6 +70,9 @@ _SCRIPTS = (
 )
 _STUDIO_SCRIPTS = ("requests", "text", "forms", "entries", "controls")
 _SHEETS = ("web/view.css", "web/view.design.css", "web/view.clients.css")
+
+#: A title names the brokers if there are at most this many.
+_FEW = 3
 
 
 def page(gathered: PageContent, title: str) -> str:
@@ -417,3 +422,33 @@ def _lines(excerpts: _Excerpts) -> dict[str, dict[int, str]]:
 def _hash(text: str) -> str:
     """Hash an inline script or style sheet for a content security policy."""
     return "sha256-" + base64.b64encode(hashlib.sha256(text.encode()).digest()).decode()
+
+
+def title_of(gathered: PageContent) -> str:
+    """Return the name of a topology file's topology. A deployment is named after its products and brokers."""
+    pictures = gathered.pictures
+    kinds: set[str] = set()
+    topologies = [loaded for parts in gathered.networks for loaded in parts]
+    for loaded in topologies:
+        opened = gathered.places.unit_of(loaded)
+        if opened is not None and loaded.index in opened.joined:
+            kinds.update(broker.kind for broker in opened.joined[loaded.index].network.brokers.values())
+    if not pictures:
+        return "No topology"
+    if not kinds:
+        return mask(pictures[0].name) if len(pictures) == 1 else counted(len(pictures), "topology", "topologies")
+    products = joined(sorted({PRODUCTS[kind].title if kind in PRODUCTS else kind.upper() for kind in kinds}))
+    nodes = [
+        (loaded.topology.names.shown(broker.id), loaded.topology.names.noun(broker.id))
+        for loaded in topologies
+        if loaded.topology
+        for broker in loaded.topology.brokers
+        if not broker.external and broker.part_of is None
+    ]
+    names = [*dict.fromkeys(name for name, _ in nodes)]  # Environments repeat their brokers.
+    if len(kinds) > 1 and len(names) < len(nodes):
+        return f"{products}: {counted(len(pictures), 'environment')}"
+    if len(names) <= _FEW:
+        return f"{products}: {mask(joined(names))}" if nodes else products
+    counts = sorted(Counter(noun for _, noun in nodes).items())
+    return f"{products}: {joined([counted(count, noun.singular, noun.plural) for noun, count in counts])}"

@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING, Final
 
 from momlint.base.phrasing import counted
 from momlint.findings.masking import mask
+from momlint.tools.view.form import TopicBan, TopicRole
 from momlint.tools.view.grouping import common_text
-from momlint.tools.view.labels import shortened
-from momlint.tools.view.results import TopicBan, TopicRole
+from momlint.tools.view.sheets import shortened
 from momlint.tools.view.spellings import Spelling, by_pattern, common_pattern, spelt, topic_spelling
 
 if TYPE_CHECKING:

@@ -1,17 +1,29 @@
 """Draw a routed topology, with the message path of every broker pair in every failure scenario.
 
 A *state* is the index of a scenario in the diagram.
+
+Sum up the routes of each requirement of a routed topology, in each traced scenario of its diagram.
+
+A *state* is the index of a scenario in the diagram.
+
+Reduce the topics of a very large routed topology to the routes of some brokers, so that a page can trace them.
+
+Tracing needs the next hops of every broker towards each subscriber, whereas ``check`` does without most of them.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from itertools import islice
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from momlint.answers.records import ANSWER_SECONDS, Route, RouteAnswer
 from momlint.answers.routed.routes import RoutedAnswers
 from momlint.base.decimals import written
+from momlint.base.phrasing import counted
+from momlint.findings.verdict import RequirementState, State
 from momlint.model.failures import NOTHING_FAILED, Failure, Scenario
 from momlint.report.changes import describe_overruns
 from momlint.tools.flow.wording import describe_choice, describe_end, have_failed
@@ -19,21 +31,25 @@ from momlint.tools.view.damage import add_damage
 from momlint.tools.view.drawing import add_topics, drawn
 from momlint.tools.view.form import (
     DrawnPath,
+    DrawnRequirement,
     DrawnScenario,
     DrawOptions,
     Pair,
     PairDelivery,
     Picture,
+    RequirementSummary,
     SourceLocations,
     StateKind,
+    WorstCase,
 )
-from momlint.tools.view.routed_results import MAX_REQUIREMENTS, RoutedResults, add_worst_failures, summed_topics
-from momlint.tools.view.routed_samples import sampled_topics, with_sampled_ends
+from momlint.tools.view.requirements import MAX_ROUTES, agreed_summaries, drawn_counts, is_over_budget
 
 if TYPE_CHECKING:
+    from momlint.answers.records import WorstFailure
     from momlint.findings import Finding
-    from momlint.findings.verdict import RequirementState
     from momlint.model.topology.load import LoadedTopology
+    from momlint.model.topology.resolved import Topic, Topology
+
 
 #: The maximum number of pairs in a page, and of pairs times scenarios.
 MAX_PAIRS = 4_000
@@ -50,6 +66,14 @@ MAX_PROMISED = 2_000
 _SAMPLED = 6
 #: The number of scenarios that get their damage if each needs next hops of its own.
 _MAX_UNPREPARED = 4
+
+#: A page sums up this many requirements, starting with those that do not hold.
+MAX_REQUIREMENTS = 5_000
+
+#: Up to this many subscribing brokers times brokers, a page traces all routes.
+MAX_NEXT_HOPS = 5_000_000
+#: A larger topology keeps about this many publishers and subscribers, apart from those that findings name.
+SAMPLE = 100
 
 
 def draw(
@@ -299,3 +323,118 @@ class _PairDrawer:
             arrives=walk.arrives,
             refused=len(hops) > len(walk.hops),
         )
+
+
+def summed_topics(topology: Topology, records: Mapping[str, RequirementState]) -> list[Topic]:
+    """Return the topics whose results a page shows."""
+    topics = [topic for topic in topology.topics if topic.name in records and topic.publishers and topic.subscribers]
+    return sorted(topics, key=lambda topic: records[topic.name].state is State.HOLDS)[:MAX_REQUIREMENTS]
+
+
+def _of_sample(summary: RequirementSummary, scenario: DrawnScenario, *, is_first: bool) -> RequirementSummary:
+    """Limit a summary to what some routes show. Only the verdict can say that the others hold too."""
+    is_covered = is_first or scenario.kind != "supposed"
+    is_known = summary.result == "fails" or (summary.result == "holds" and is_covered)
+    return summary._replace(
+        result=summary.result if is_known else "open",
+        says=f"{summary.says.removesuffix('.')}, in a sample.",
+        lengths=tuple(length._replace(is_least=True) for length in summary.lengths),
+    )
+
+
+class RoutedResults:
+    """The results of the `summed_topics`, for which the `answers` are prepared. `scenarios` maps each traced state."""
+
+    def __init__(
+        self,
+        picture: Picture,
+        answers: RoutedAnswers,
+        records: Mapping[str, RequirementState],
+        scenarios: Mapping[int, Scenario],
+    ) -> None:
+        self._picture, self._answers, self._records = picture, answers, records
+        self._topics = summed_topics(answers.topology, records)
+        states = [*scenarios]
+        # The check finds only the worst tie of all scenarios, and that may be in one that fails anyway.
+        tied = {topic.name for topic in self._topics if is_over_budget(records[topic.name])}
+        covered = {0, *(position for position, state in enumerate(states) if picture.states[state].kind != "supposed")}
+        #: For each topic, the tallies of state 0 and of the states that differ from it.
+        self._tallies = [
+            {states[position]: tally for position, tally in tallies.items()}
+            for tallies in answers.tallies(self._topics, [*scenarios.values()], tied, covered)
+        ]
+
+    def examples(self) -> Iterator[Route]:
+        """Yield the worst routes: first those of state 0, and then those of the other states."""
+        yield from (tallies[0].example for tallies in self._tallies)
+        yield from (tally.example for tallies in self._tallies for tally in tallies.values())
+
+    def add_requirements(self, sampled: Collection[str]) -> None:
+        """Add the requirements to the diagram, which must have all its pairs. The `sampled` topics lack some routes."""
+        picture = self._picture
+        pairs = {(pair.tail, pair.head): number for number, pair in enumerate(picture.pairs)}
+        for topic, tallies in zip(self._topics, self._tallies, strict=True):
+            record = self._records[topic.name]
+            if any(evidence.code == "MOM409" for evidence in record.findings):
+                # The check does not accept every exemption of clients that no broker takes over.
+                tallies.update({state: tally.doubting("exempt", "down") for state, tally in tallies.items()})
+            if topic.name in sampled and record.state is not State.HOLDS:
+                tallies.update({state: tally.doubting("holds") for state, tally in tallies.items()})
+            counts = {state: drawn_counts(tally.counts) for state, tally in tallies.items()}
+            summaries = agreed_summaries(picture, record, counts)
+            for state, tally in tallies.items():
+                example = pairs.get(tally.example[:2], -1)
+                summaries[state] = summaries[state]._replace(example=example, lengths=tally.lengths)
+                if topic.name in sampled:
+                    summaries[state] = _of_sample(summaries[state], picture.states[state], is_first=state == 0)
+            routes = {pairs.get(route[:2], -1) for route in islice(self._answers.routes_of(topic), MAX_ROUTES)}
+            routes = routes.union(summary.example for summary in summaries.values()) - {-1}
+            usual, omitted = summaries.pop(0), max(0, record.routes - len(routes))
+            picture.requirements.append(DrawnRequirement(record, tuple(sorted(routes)), usual, summaries, omitted))
+        has_lengths = any(tallies[0].lengths for tallies in self._tallies)
+        picture.has_longer_paths = (self._answers.topology.uplinks == "one" and has_lengths) or self._answers.may_tie
+
+
+def add_worst_failures(picture: Picture, worst: Mapping[str, WorstFailure]) -> None:
+    """Give some requirements their longest route in all tolerated failures. Its result stays open."""
+    cases = {}
+    for name, (failure, lengths, walk) in worst.items():
+        says = f"arrives at {picture.brokers[walk.brokers[-1]].id} after {counted(len(walk.hops), 'hop')}"
+        cables = tuple(hop.link for hop in walk.hops)
+        way = picture.way(DrawnPath(walk.brokers, cables, (-1,) * len(cables), says, arrives=True))
+        links, brokers = tuple(sorted(failure.links)), tuple(sorted(failure.brokers))
+        cases[name] = WorstCase("open", lengths, way=way, links=links, brokers=brokers)
+    picture.requirements = [drawn._replace(worst=cases.get(drawn.record.topic)) for drawn in picture.requirements]
+
+
+def with_sampled_ends(topology: Topology, witnessed: Collection[tuple[str, str]]) -> Topology:
+    """Return a topology itself, or a copy whose topics have fewer ends. The `witnessed` pairs of brokers stay."""
+    subscribers = {broker for topic in topology.topics for broker in topic.subscribers}
+    if len(subscribers) * len(topology.brokers) <= MAX_NEXT_HOPS:
+        return topology
+    named = {name for pair in witnessed for name in pair}
+    kept = {number for number, broker in enumerate(topology.brokers) if broker.id in named}
+    kept.update(_spread(range(len(topology.brokers)), SAMPLE))
+    topics = []
+    for topic in topology.topics:
+        # While there is room, each topic keeps some routes, also if its ends are a few hubs.
+        if len(kept) < 2 * SAMPLE + len(named):
+            kept.update(_spread(topic.publishers, 2), _spread(topic.subscribers, 2))
+        topics.append(_with_ends(topic, kept))
+    return replace(topology, topics=tuple(topics))
+
+
+def sampled_topics(whole: Topology, sample: Topology) -> set[str]:
+    """Return the names of the topics that lack some routes in a sample."""
+    return {topic.name for topic, own in zip(whole.topics, sample.topics, strict=True) if topic is not own}
+
+
+def _spread(brokers: Sequence[int], count: int) -> Sequence[int]:
+    return brokers[:: max(1, len(brokers) // count)]
+
+
+def _with_ends(topic: Topic, kept: set[int]) -> Topic:
+    if kept.issuperset(topic.publishers) and kept.issuperset(topic.subscribers):
+        return topic
+    publishers, subscribers = (tuple(filter(kept.__contains__, ends)) for ends in (topic.publishers, topic.subscribers))
+    return replace(topic, publishers=publishers, subscribers=subscribers)

@@ -16,8 +16,8 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from momlint.plan.design import OPERATOR, Login
-from momlint.tools.compose.certificates import Authority, new_authority
 from momlint.tools.compose.project import Certificate
+from momlint.tools.compose.secret_files import Authority, new_authority
 from tests.brokers.edits.namespaces import Network
 from tests.brokers.edits.unloaded_clock import UnloadedClock
 from tests.brokers.processes import program

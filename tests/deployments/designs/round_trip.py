@@ -26,9 +26,8 @@ from momlint.model.topology.load import load_source
 from momlint.plan.design import design_of
 from momlint.readers.interface import link_design
 from momlint.source.reader import read_any
-from momlint.tools.compose.numbers import Numbers
 from momlint.tools.compose.printing import completed, printed
-from momlint.tools.compose.project import Refused
+from momlint.tools.compose.project import Numbers, Refused
 from tests.deployments.designs.variations import vary
 from tests.reference import cluster_generator
 from tests.support.repositories import write

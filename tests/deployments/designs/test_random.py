@@ -5,7 +5,7 @@ from random import Random
 
 import pytest
 
-from momlint.deployments.designs.filters import FilterComparison
+from momlint.deployments.designs.links import FilterComparison
 from momlint.model.topology.resolved import NOWHERE, Link, LinkFilter
 from tests.deployments.designs.estates import KINDS, design_of, files_of, generate, make_mistake
 from tests.support.budget import SCALE, seeds

@@ -14,7 +14,7 @@ import yaml
 from pydantic import BaseModel
 
 from momlint.model.topology.model import TopologyFile
-from momlint.model.topology.sections.selector_model import LinksBetweenEntry, SelectorEntry
+from momlint.model.topology.sections.selectors import LinksBetweenEntry, SelectorEntry
 from tests.support.repositories import check, mosquitto, run, verdict, write
 
 

@@ -8,8 +8,7 @@ import yaml
 
 from momlint.base.access import Access
 from momlint.model.topology import json_schema
-from momlint.model.topology.keys.examples import COMPANIONS, ENTRIES, SECTIONS
-from momlint.model.topology.keys.reference import TopologyKey, all_keys, find_keys
+from momlint.model.topology.key_reference import COMPANIONS, ENTRIES, SECTIONS, TopologyKey, all_keys, find_keys
 from momlint.model.topology.load import read_documents
 from momlint.source.reader import read_any
 from tests.support.repositories import check, write

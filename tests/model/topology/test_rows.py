@@ -8,8 +8,8 @@ import jsonschema
 import pytest
 
 from momlint.model.topology import json_schema
-from momlint.model.topology.long_form import long_form
-from momlint.model.topology.short_forms import fleets, row_tables
+from momlint.model.topology.export import long_form
+from momlint.model.topology.short_forms import row_tables, topic_selectors
 from momlint.source.quoting import yaml_name
 from tests.model.topology.marks import expect, load_one, unmark
 from tests.model.topology.row_estates import SHOPS, TOPOLOGY, estate
@@ -194,7 +194,7 @@ def test_the_findings_of_many_rows_fold_and_obey_a_comment_on_their_entry():
     assert checked(text % "  # momlint: ignore[MOM203]", shops).findings == []
 
 
-@pytest.mark.parametrize(("module", "limit"), [(row_tables, "MAX_ROWS"), (fleets, "MAX_ENDS")])
+@pytest.mark.parametrize(("module", "limit"), [(row_tables, "MAX_ROWS"), (topic_selectors, "MAX_ENDS")])
 def test_an_estate_above_a_limit_is_refused(module, limit, monkeypatch):
     monkeypatch.setattr(module, limit, 2)
     report = checked()

@@ -10,8 +10,8 @@ from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.certificates import CertificateName, certificate_name
 from momlint.readers.products.context import ReaderContext
 from momlint.source.files import RepositoryFiles
-from momlint.tools.compose.certificates import self_signed
 from momlint.tools.compose.project import Certificate
+from momlint.tools.compose.secret_files import self_signed
 
 OF_FILE = CertificateName("shop", "CN=shop", is_assumed=True), {"certificate-names"}
 OF_CERTIFICATE = CertificateName("till", "CN=till", ("till.example.net", "localhost")), set()

@@ -50,7 +50,7 @@ def verifies_strictly():
 def render_unchecked(run, monkeypatch):
     """Write the project as 0.12 did, which signed with any authority."""
     with monkeypatch.context() as patch:
-        patch.setattr("momlint.tools.compose.certificates.Authority.require_accepted", lambda *_: None)
+        patch.setattr("momlint.tools.compose.secret_files.Authority.require_accepted", lambda *_: None)
         assert render(run, shops(1)).code == 0
 
 

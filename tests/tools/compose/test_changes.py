@@ -8,8 +8,7 @@ import pytest
 import yaml
 
 from momlint.base import resources
-from momlint.deployments.plans.comparison import changes_of, next_record
-from momlint.deployments.plans.items import JOB, NOTHING, RESTART, Effect, Item, Kind
+from momlint.deployments.plans.comparison import JOB, NOTHING, RESTART, Effect, Item, Kind, changes_of, next_record
 from momlint.findings import Place
 from momlint.model.topology.load import load_source
 from momlint.source.reader import read_any

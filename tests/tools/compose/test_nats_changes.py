@@ -8,16 +8,14 @@ from typing import NamedTuple
 import pytest
 
 import momlint
-from momlint.deployments.plans.comparison import changes_of, next_record
-from momlint.deployments.plans.items import Effect
+from momlint.deployments.plans.comparison import Effect, changes_of, next_record
 from momlint.model.topology.load import load_source
 from momlint.plan.design import design_of
 from momlint.readers.interface import link_design
 from momlint.readers.products.nats.packaging import PACKAGING
 from momlint.source import read_source
 from momlint.tools.compose.nats import plan_of_files, project
-from momlint.tools.compose.numbers import Numbers
-from momlint.tools.compose.project import Project, Refused
+from momlint.tools.compose.project import Numbers, Project, Refused
 from tests.tools.compose.designs import contents, render
 from tests.tools.compose.nats_designs import cluster, design, leaf, stored
 

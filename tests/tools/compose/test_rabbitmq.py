@@ -11,7 +11,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from momlint.plan.design import link_login
-from momlint.tools.compose.rabbitmq_definitions import link_uri
+from momlint.tools.compose.rabbitmq import link_uri
 from tests.deployments.designs.round_trip import check, round_trip
 from tests.support.budget import SCALE
 from tests.tools.compose.designs import render

@@ -6,15 +6,13 @@ import re
 import pytest
 import yaml
 
-from momlint.deployments.plans.comparison import changes_of, next_record
-from momlint.deployments.plans.items import Effect
+from momlint.deployments.plans.comparison import Effect, changes_of, next_record
 from momlint.model.topology.load import load_source
 from momlint.plan.design import design_of
 from momlint.readers.interface import link_design
 from momlint.source.reader import read_any
-from momlint.tools.compose.numbers import Numbers
 from momlint.tools.compose.printing import completed, printed
-from momlint.tools.compose.project import Refused
+from momlint.tools.compose.project import Numbers, Refused
 from momlint.tools.compose.rabbitmq import plan_of_files
 from tests.tools.compose.designs import render
 from tests.tools.compose.rabbitmq_files import edit

@@ -5,13 +5,13 @@ import time
 
 import pytest
 
-from momlint.tools.lsp.working import Worker
+from momlint.tools.lsp.server import Worker
 
 
 def test_a_cancellation_that_overlaps_another_does_not_stop_the_worker(monkeypatch):
     # The first signal to be handled arrives during an import, so the job goes on.
     importing = iter([True])
-    monkeypatch.setattr("momlint.tools.lsp.working.is_importing", lambda _: next(importing, False))
+    monkeypatch.setattr("momlint.tools.lsp.server.is_importing", lambda _: next(importing, False))
     worker = Worker()
 
     handle, overlaps = worker._interrupted, iter([True])

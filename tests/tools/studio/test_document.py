@@ -6,8 +6,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from momlint.tools.studio.document import Document
-from momlint.tools.studio.merging import merge
+from momlint.tools.studio.document import Document, merge
 from tests.support.budget import SCALE
 
 FILE = "topology.yaml"

@@ -6,8 +6,8 @@ import yaml
 import momlint
 from momlint.checking import Options
 from momlint.model.facts.forwarding import FORWARDING, is_router
-from momlint.model.topology.keys.reference import find_keys
-from momlint.tools.studio.fields import offered_fields
+from momlint.model.topology.key_reference import find_keys
+from momlint.tools.studio.forms import offered_fields
 from momlint.tools.studio.requests import RequestRefused
 from momlint.tools.studio.session import StudioSession
 from tests.support.paths import CHECKOUT

@@ -15,9 +15,8 @@ import pytest
 from momlint.answers.bridged import routes
 from momlint.checking import Options
 from momlint.tools.view import bridged, routed
-from momlint.tools.view.form import Picture
+from momlint.tools.view.form import Picture, RequirementSummary
 from momlint.tools.view.gathering import gather
-from momlint.tools.view.results import RequirementSummary
 from tests.support.budget import seeds
 
 pytestmark = pytest.mark.slow

@@ -6,7 +6,7 @@ from xml.etree import ElementTree
 import pytest
 
 from momlint.checking import Options
-from momlint.tools.view import routed_samples
+from momlint.tools.view import routed
 from momlint.tools.view.gathering import gather
 from momlint.tools.view.image import svg
 from momlint.tools.view.page import page
@@ -123,8 +123,8 @@ def test_the_columns_of_the_matrix_differ_and_a_click_shows_the_diagram(browser,
 @pytest.mark.parametrize("has_mistake", [False, True])
 def test_a_sample_of_the_routes_claims_only_what_the_verdict_proves(tmp_path, monkeypatch, estate, has_mistake):
     (whole,) = estate("retail", has_mistake=has_mistake)[0].pictures
-    monkeypatch.setattr(routed_samples, "MAX_NEXT_HOPS", 0)
-    monkeypatch.setattr(routed_samples, "SAMPLE", 3)
+    monkeypatch.setattr(routed, "MAX_NEXT_HOPS", 0)
+    monkeypatch.setattr(routed, "SAMPLE", 3)
     (sample,) = gather([write_estate(tmp_path, "retail", has_mistake=has_mistake)], Options(engine="graph")).pictures
     exact = {requirement.record.topic: requirement for requirement in whole.requirements}
     assert any(requirement.usual.says.endswith("in a sample.") for requirement in sample.requirements)

@@ -12,8 +12,7 @@ from xml.etree import ElementTree
 import pytest
 
 from momlint.checking import Options
-from momlint.tools.view.connecting import Board, Request
-from momlint.tools.view.curves import points_of
+from momlint.tools.view.connectors import Board, Request, points_of
 from momlint.tools.view.form import Picture
 from momlint.tools.view.gathering import gather
 from momlint.tools.view.image import svg

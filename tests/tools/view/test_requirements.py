@@ -59,7 +59,7 @@ def test_a_large_fleet_shows_the_failure_and_the_route_at_fault(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(scenarios, "_MOST", 2)
-    monkeypatch.setattr("momlint.tools.view.bridged_routes.MAX_ROUTES", 3)
+    monkeypatch.setattr("momlint.tools.view.bridged.MAX_ROUTES", 3)
     files = fleet(f"tolerate: {{brokers: 1}}, {TAKEOVER}", sites=24, without_standby=23)
     (picture,) = gathered(tmp_path, files).pictures
     (requirement,) = picture.requirements

@@ -10,8 +10,7 @@ from typing import Any, NamedTuple
 import pytest
 
 from momlint.tools.view.gathering import PageContent
-from momlint.tools.view.page import page
-from momlint.tools.view.titles import title_of
+from momlint.tools.view.page import page, title_of
 from tests.support.promises import VANS
 from tests.support.service_levels import ROUTED, topology
 from tests.tools.view.browsers import Browser, needed, open_browser

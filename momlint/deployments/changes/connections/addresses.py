@@ -1,4 +1,7 @@
-"""Finds the addresses among some settings: in a URL, in ``HOST:PORT``, or under neighbouring keys."""
+"""Converts the values of a settings file, and the words of a command, to settings.
+
+Finds the addresses among some settings: in a URL, in ``HOST:PORT``, or under neighbouring keys.
+"""
 
 from __future__ import annotations
 
@@ -8,11 +11,15 @@ from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from momlint.deployments.changes.connections.edits import EditableSpan
+from momlint.deployments.changes.renames import scanning
 from momlint.deployments.changes.renames.files import word_lists
 from momlint.model.network.addresses import read_port
 from momlint.readers.products.applications.addresses import ServerAddress, read_servers
 from momlint.readers.products.applications.keys import SettingKey, connection_name, key_table, read_key, words_of
-from momlint.source.placeholders import unknown_names
+from momlint.source.placeholders import expand, unknown_names
+
+#: A value that the application looks up or decrypts, such as ``!secret mqtt`` or ``ENC(...)``.
+_REFERENCE: Final = re.compile(r"!\w+ |\$\w|[#%]?\{|ENC\(|(?:file|vault|env|secret)\w*:|/run/secrets/")
 
 _ADDRESS_ROLES: Final = ("host", "address", "bootstrap")
 #: A smaller number after a colon is a version or a time.
@@ -20,6 +27,37 @@ _FIRST_PORT: Final = 1024
 #: One entry of a connection string, such as ``host=bus;username=shop``.
 _ENTRY: Final = re.compile(r"\s*([A-Za-z][\w. ]*)=([^;]*)")
 _SCHEME: Final = re.compile(r"\b([A-Za-z][\w+]*)://")
+
+
+def setting_of(literal: scanning.Literal, place: EditableSpan, *, is_variable: bool = False) -> Setting:
+    """Convert a value of a settings file. A reference to a variable stands for its default."""
+    key = literal.keys[-1] if is_variable else ".".join(literal.keys)
+    value = literal.value.replace("\\:", ":").removeprefix(">").strip(" \"'")  # Logstash assigns with `=>`.
+    if re.match(r"[^=;]*;\s*[\w ]+=", value) and read_key(literal.keys[-1]).role:
+        # The scanner has taken the first entry of a connection string for a key.
+        key, value = ".".join(literal.keys[:-1]), f"{literal.keys[-1]}={value}"
+    names = unknown_names(value)
+    return Setting(
+        key=key,
+        value=expand(value, {}) if names else value,
+        place=place,
+        group=literal.document,
+        overridden_by=frozenset(map(variable_key, (key, *names))),
+        has_expression=bool(names or _REFERENCE.match(value)),
+    )
+
+
+def settings_in_words(words: Sequence[Setting]) -> Iterator[Setting]:
+    """Yield the values in a command or a script, each under the flag or the name before it."""
+    flag = ""
+    for word in words:
+        for part in re.findall(r"""[^\s"'&|]+""", re.sub(r"(?m)(?:^|\s)#.*", "", word.value)):
+            name, is_assigned, value = part.rstrip(";").partition("=")
+            if is_assigned and "://" not in name:
+                yield word._replace(key=name.removeprefix("-D").lstrip("-"), value=value)
+            elif not part.startswith("-"):
+                yield word._replace(key=flag, value=part.rstrip(";"))
+            flag = part.lstrip("-") if part.startswith("--") and not is_assigned else ""
 
 
 class Setting(NamedTuple):

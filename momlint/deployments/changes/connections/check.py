@@ -22,8 +22,8 @@ from momlint.deployments.changes.renames.files import is_address_file, is_sample
 from momlint.findings import Finding
 
 if TYPE_CHECKING:
-    from momlint.deployments.changes.connections.change import BrokenConnection, Change
     from momlint.deployments.changes.connections.mentions import AddressMention
+    from momlint.deployments.changes.connections.revisions import BrokenConnection, Change
 
 _KEY: Final = re.compile(r"""[\s-]*["']?([\w.-]+)["']?\s*[:=]""")
 
@@ -42,7 +42,7 @@ class ConnectionCheck:
         replaced = [file for file in self._files if self._edits.of(file).removed and self._edits.of(file).added]
         if not replaced:
             return False
-        from momlint.deployments.changes.connections.change import paired_mentions
+        from momlint.deployments.changes.connections.revisions import paired_mentions
 
         for file in replaced:
             for host_in in (lambda _: "", lambda key: "host" * key.endswith("host")):  # A variable may supply it.
@@ -68,8 +68,7 @@ class ConnectionCheck:
             base = None
         if base is None and not self.edits_address:
             return FileResult()
-        from momlint.deployments.changes.connections.reporting import masked_sources, problem_of
-        from momlint.deployments.changes.connections.rule import broken_connections
+        from momlint.deployments.changes.connections.rule import broken_connections, masked_sources, problem_of
 
         result, found = FileResult(), broken_connections(self._change(base))
         # A site may take its values from a sample, such as `.env.example`.

@@ -10,7 +10,9 @@ from momlint.base.old_files import plain_name
 from momlint.base.phrasing import phrase
 from momlint.base.spelling import is_near, is_slip
 from momlint.deployments.changes.connections.addresses import Setting
-from momlint.deployments.changes.connections.change import (
+from momlint.deployments.changes.connections.edits import EditableSpan
+from momlint.deployments.changes.connections.mentions import AddressMention
+from momlint.deployments.changes.connections.revisions import (
     ALTERNATIVE,
     ONLY_CODE,
     OTHER_DEPLOYMENT,
@@ -18,13 +20,10 @@ from momlint.deployments.changes.connections.change import (
     Change,
     MentionPair,
     label_of,
+    name_at,
     title_of,
 )
-from momlint.deployments.changes.connections.edits import EditableSpan
-from momlint.deployments.changes.connections.logins import admits_anybody, logins_of
-from momlint.deployments.changes.connections.mentions import AddressMention
-from momlint.deployments.changes.connections.revisions import name_at
-from momlint.deployments.changes.connections.sites import COMPOSE, Client, Server
+from momlint.deployments.changes.connections.sites import COMPOSE, Client, Server, admits_anybody, logins_of
 from momlint.deployments.changes.containers import unread_sources
 from momlint.deployments.changes.renames.files import word_lists
 from momlint.readers.products.applications.keys import key_table, words_of

@@ -6,9 +6,14 @@ import re
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from typing import Final, Literal, NamedTuple
 
-from momlint.deployments.changes.connections.addresses import Setting, WrittenAddress, addresses_in, variable_key
+from momlint.deployments.changes.connections.addresses import (
+    Setting,
+    WrittenAddress,
+    addresses_in,
+    setting_of,
+    variable_key,
+)
 from momlint.deployments.changes.connections.edits import EditableSpan
-from momlint.deployments.changes.connections.settings import setting_of
 from momlint.deployments.changes.connections.sites import Client, Site
 from momlint.deployments.changes.renames import scanning
 from momlint.deployments.changes.renames.files import is_markup, is_settings, suffix_of, word_lists

@@ -9,12 +9,10 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from functools import cached_property, partial
 from typing import Final, NamedTuple
 
-from momlint.deployments.changes.connections.change import Change
 from momlint.deployments.changes.connections.edits import Edits, words_in
-from momlint.deployments.changes.connections.kubernetes import KubernetesObjects
 from momlint.deployments.changes.connections.mentions import AddressMention, mentions_of
-from momlint.deployments.changes.connections.revisions import Revision, pair_sites
-from momlint.deployments.changes.connections.sites import COMPOSE, KUBERNETES, Reading, Site
+from momlint.deployments.changes.connections.revisions import Change, Revision, pair_sites
+from momlint.deployments.changes.connections.sites import COMPOSE, KUBERNETES, KubernetesObjects, Reading, Site
 from momlint.deployments.changes.renames.files import suffix_of
 from momlint.deployments.changes.renames.services import Service, nearest_folder, service_folders
 from momlint.readers.formats.filesystem import open_source

@@ -11,8 +11,8 @@ from momlint.base.phrasing import fields_of, phrases_in, reason_of
 from momlint.base.rule_files import traits_of
 from momlint.checking import FileResult, Options
 from momlint.checking.suppressions import with_severity
-from momlint.deployments.changes.connections.change import BrokenConnection
 from momlint.deployments.changes.connections.edits import EditableSpan
+from momlint.deployments.changes.connections.revisions import BrokenConnection
 from momlint.findings import Finding, Severity
 from momlint.readers.checks.certainty import confirmed
 

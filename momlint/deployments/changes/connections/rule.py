@@ -1,27 +1,33 @@
-"""MOM854: a change separates an address from its broker. The base is assumed to work."""
+"""MOM854: a change separates an address from its broker. The base is assumed to work.
+
+Converts a broken connection to a problem, and hides the passwords in the lines that it quotes.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from typing import Final, NamedTuple
 
+from momlint.base.credentials import FileCredentials, SourceLines, credentials_of
 from momlint.base.old_files import plain_name
-from momlint.deployments.changes.connections.broker_side import listeners, names, passwords
-from momlint.deployments.changes.connections.broker_side.edited import EditedBroker
-from momlint.deployments.changes.connections.broker_side.services import EditedService, edited_services
-from momlint.deployments.changes.connections.change import BrokenConnection, Change
+from momlint.deployments.changes.connections import broker_side
+from momlint.deployments.changes.connections.broker_side import EditedBroker, EditedService, edited_services
 from momlint.deployments.changes.connections.client_side import edited_addresses
 from momlint.deployments.changes.connections.edits import EditableSpan, longest_word
-from momlint.deployments.changes.connections.revisions import labels_of, paired_servers
+from momlint.deployments.changes.connections.revisions import BrokenConnection, Change, labels_of, paired_servers
 from momlint.deployments.changes.connections.sites import KUBERNETES, Server, Site
+from momlint.deployments.changes.renames.mentions import showing_only
+from momlint.findings import Problem, Related
+from momlint.readers.checks.certainty import graded
+from momlint.source.credentials import MIN_VALUE
 
 #: One edit may have several of these effects, and only the first is reported.
 _CHECKS: Final = (
-    names.lost_names,
-    listeners.local_listeners,
-    listeners.local_advertisements,
-    names.lost_ports,
-    listeners.new_demands,
+    broker_side.lost_names,
+    broker_side.local_listeners,
+    broker_side.local_advertisements,
+    broker_side.lost_ports,
+    broker_side.new_demands,
 )
 
 
@@ -85,7 +91,7 @@ def _candidates(change: Change, old: Site, new: Site) -> Iterator[_Candidate]:
             yield _Candidate(EditedBroker(change, server, successor or server), stopped_at=count)
         elif successor is not None and not successor.is_stopped:
             broker = EditedBroker(change, server, successor)
-            is_edited = _signature(server) != _signature(successor) or bool(passwords.edited_logins(broker))
+            is_edited = _signature(server) != _signature(successor) or bool(broker_side.edited_logins(broker))
             services = [service for service in edited_services(broker) if is_edited or service.is_edited]
             if is_edited or services:
                 yield _Candidate(broker, services)
@@ -94,13 +100,13 @@ def _candidates(change: Change, old: Site, new: Site) -> Iterator[_Candidate]:
 def _breaks(candidate: _Candidate) -> Iterator[BrokenConnection]:
     broker = candidate.broker
     if candidate.stopped_at is not None:
-        yield names.stopped(broker, candidate.stopped_at)
+        yield broker_side.stopped(broker, candidate.stopped_at)
         return
     found = [broken for service in candidate.services for broken in service.breaks()]
     for check in _CHECKS:
         found = found or [*check(broker)]
     yield from found
-    yield from passwords.new_passwords(broker)
+    yield from broker_side.new_passwords(broker)
 
 
 def _stopped_at(server: Server, successor: Server | None, site: Site) -> EditableSpan | None:
@@ -118,10 +124,54 @@ def _stopped_at(server: Server, successor: Server | None, site: Site) -> Editabl
 
 
 def _signature(server: Server) -> object:
-    return server.names, server.forwards, listeners.signature_of(server)
+    return server.names, server.forwards, broker_side.signature_of(server)
 
 
 def _search_words(broker: EditedBroker) -> set[str]:
     """Return words of which a file with an address of a broker has one. A variable may supply the host."""
-    logins = passwords.edited_logins(broker)
+    logins = broker_side.edited_logins(broker)
     return labels_of(broker.old).union(longest_word(login.old.text) for login in logins if login.old.text)
+
+
+def problem_of(broken: BrokenConnection) -> Problem:
+    """Describe a break for the report."""
+    problem = Problem(
+        code="MOM854",
+        span=broken.edit.span,
+        message=broken.message,
+        help=broken.advice,
+        related=(Related(*broken.other, broken.other_label),),
+        file=broken.edit.file,
+        label="the change is here",
+        data={"broker": broken.broker},
+    )
+    return graded(problem, broken.doubt)
+
+
+def masked_sources(
+    breaks: Collection[BrokenConnection], lines_of: Callable[[str], Sequence[str]]
+) -> Iterator[tuple[str, SourceLines]]:
+    """Yield the files that the findings quote. Their lines show only the cited values, and no password."""
+    shown: dict[str, list[EditableSpan]] = {}
+    secrets: dict[str, set[str]] = {}
+    hidden: dict[str, list[EditableSpan]] = {}
+    for broken in breaks:
+        for place in (broken.edit, broken.other):
+            shown.setdefault(place.file, []).append(place)
+            secrets.setdefault(place.file, set()).update(text for text in broken.secrets if len(text) >= MIN_VALUE)
+        for place in broken.secret_places:
+            hidden.setdefault(place.file, []).append(place)
+    for file, places in shown.items():
+        lines = lines_of(file)
+        masked = showing_only([place.span for place in places], plain_name(file), lines)
+        ranges = _offsets(hidden.get(file, ()), lines)
+        yield file, SourceLines(lines, credentials_of(masked) | FileCredentials(ranges, secrets[file]))
+
+
+def _offsets(places: Collection[EditableSpan], lines: Sequence[str]) -> Iterator[tuple[int, int]]:
+    starts = [0]
+    for line in lines:
+        starts.append(starts[-1] + len(line) + 1)
+    for place in places:
+        start, end = (starts[min(line, len(starts)) - 1] + column - 1 for line, column in place.span)
+        yield start, end

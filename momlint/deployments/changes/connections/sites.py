@@ -1,23 +1,33 @@
-"""Reads the sites of one revision: their servers, their Kubernetes Services, and the addresses of their containers."""
+"""Describes the passwords that a server demands.
+
+Reads the sites of one revision: their servers, their Kubernetes Services, and the addresses of their containers.
+
+Describes the Services and workloads of a Kubernetes project, whether or not momlint knows what they run.
+"""
 
 from __future__ import annotations
 
 import posixpath
 import re
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, suppress
 from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Final, Literal, NamedTuple
 
 from momlint.base.environments import environments_in
-from momlint.base.hosts import service_of
+from momlint.base.hosts import DEFAULT_NAMESPACE, service_of
 from momlint.base.loading import load
-from momlint.deployments.changes.connections.addresses import Setting, WrittenAddress, addresses_in, variable_key
+from momlint.deployments.changes.connections.addresses import (
+    Setting,
+    WrittenAddress,
+    addresses_in,
+    setting_of,
+    settings_in_words,
+    variable_key,
+)
 from momlint.deployments.changes.connections.edits import EditableSpan
-from momlint.deployments.changes.connections.kubernetes import KubernetesObjects, KubernetesService, Workload
-from momlint.deployments.changes.connections.settings import setting_of, settings_in_words
 from momlint.deployments.changes.renames.files import is_markup, is_settings, suffix_of, word_lists
 from momlint.deployments.changes.renames.scanning import literals_in
 from momlint.deployments.changes.renames.services import Service, built_folder
@@ -25,10 +35,16 @@ from momlint.model.facts.clients import CLIENT_PROTOCOLS
 from momlint.model.network.broker import Broker
 from momlint.model.network.locations import At
 from momlint.model.network.model import Listener
+from momlint.model.network.passwords import Password, PlainPassword
 from momlint.model.network.users import UserList
 from momlint.readers.formats.compose.networks import replicas
 from momlint.readers.formats.filesystem import ContainerFiles, Mount
 from momlint.readers.formats.kubernetes import WORKLOADS
+from momlint.readers.formats.kubernetes.admission.refusals import is_final
+from momlint.readers.formats.kubernetes.model.cluster import dns_names
+from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, number, tables
+from momlint.readers.formats.kubernetes.model.workloads import pod_labels, pod_spec, selector
+from momlint.readers.formats.kubernetes.policies.selectors import is_automatic
 from momlint.readers.formats.model import Project, real_place
 from momlint.readers.formats.model import Service as Container
 from momlint.readers.inputs.reading.brokers import read_service
@@ -36,11 +52,90 @@ from momlint.readers.products.applications.keys import key_table, read_key, word
 from momlint.readers.products.distributions import DISTRIBUTIONS
 from momlint.readers.products.registry import PRODUCTS
 from momlint.source.origin import Sourced
-from momlint.source.values import walk
+from momlint.source.placeholders import unknown_names
+from momlint.source.values import Invalid, Scalar, Value, walk
 from momlint.source.workspace import Workspace
+
+_LOGIN_WORDS: Final = frozenset(("token", "creds", "credentials", "nkey", "jwt", "jaas"))
 
 COMPOSE: Final = "compose"
 KUBERNETES: Final = "kubernetes"
+
+
+class Login(NamedTuple):
+    """A password of a server. Only a reader knows its `user`."""
+
+    user: str | None
+    password: Password
+    place: EditableSpan
+
+    @property
+    def text(self) -> str:
+        """Return the password, unless it is hashed."""
+        return self.password.text if isinstance(self.password, PlainPassword) else ""
+
+    @property
+    def token(self) -> str:
+        """Return the user name if it needs no password, as a NATS token does."""
+        is_token = isinstance(self.password, PlainPassword) and not self.password.text
+        return self.user if self.user and is_token else ""
+
+    @property
+    def secret(self) -> str:
+        """Return the text that no output may show."""
+        return self.text or self.token
+
+    def admits(self, address: WrittenAddress) -> bool:
+        """Return whether an address has this login."""
+        if self.token and address.password is None:
+            return address.user == self.token
+        if address.password is None or len({self.user, address.user} - {None}) > 1:
+            return False
+        return bool(self.password.matches(address.password.value))
+
+
+def logins_of(server: Server) -> dict[str, Login]:
+    """Return the logins by user. If no reader shows any, return the passwords in the server's settings by key."""
+    return dict(_users(server)) or dict(_settings(server))
+
+
+def may_have_login(client: Client, host: str) -> bool:
+    """Return whether a container's variables or flags hold a login for a broker, even one with an unknown value."""
+    for setting in client.site.settings_of(client.container):
+        key = read_key(setting.key)
+        is_login = key.role in ("user", "password") or not _LOGIN_WORDS.isdisjoint(key.words)
+        if (is_login and key.protocol is not None) or f"@{host}" in setting.value.lower():
+            return True
+    return False
+
+
+def admits_anybody(server: Server) -> bool:
+    """Return whether a server certainly checks no password."""
+    lists = [*map(server.users_at, server.client_listeners)]
+    return bool(lists) and all(users and users.admits_any_user for users in lists)
+
+
+def knows_all_users(server: Server) -> bool:
+    """Return whether a server's files show everybody who may log in."""
+    lists = [*map(server.users_at, server.client_listeners)]
+    return bool(lists) and all(
+        users and users.is_complete and not (users.has_unread_users or users.admits_any_user) for users in lists
+    )
+
+
+def _users(server: Server) -> Iterator[tuple[str, Login]]:
+    if server.broker is None:
+        return
+    for users in filter(None, (server.broker.users, *(listener.users for listener in server.client_listeners))):
+        for name, user in users.users.items():
+            if user.password is not None and (at := user.at or users.at):
+                yield name, Login(name, user.password, server.place_of(at))
+
+
+def _settings(server: Server) -> Iterator[tuple[str, Login]]:
+    for setting in server.settings:
+        if read_key(setting.key).role == "password" and setting.value and not unknown_names(setting.value):
+            yield setting.key, Login(None, PlainPassword(setting.value), setting.place)
 
 
 class Reading(NamedTuple):
@@ -49,6 +144,40 @@ class Reading(NamedTuple):
     kinds: Mapping[str, str]
     workspace: Workspace
     entered: Callable[[], AbstractContextManager[None]]
+
+
+class Forward(NamedTuple):
+    """A TCP port of a Service. `target` is a number or the name of a container port."""
+
+    place: EditableSpan
+    target: str
+    target_place: EditableSpan
+
+    @property
+    def number(self) -> int | None:
+        """Return the target, unless it is a name."""
+        return number(self.target)
+
+
+class KubernetesService(NamedTuple):
+    """A Service. Its `namespace` is empty if that is chosen when it is applied."""
+
+    key: str
+    name: str
+    namespace: str
+    place: EditableSpan
+    selector: Mapping[str, str]
+    #: The values of the selector, its key, and the namespace.
+    selector_places: Sequence[EditableSpan]
+    ports: Mapping[int, Forward]
+    is_headless: bool
+    #: False if a patch, a placeholder or a label that Kubernetes adds may decide where it leads.
+    is_certain: bool
+
+    @property
+    def hosts(self) -> frozenset[str]:
+        """Return its host names."""
+        return dns_names(self.name, self.namespace or DEFAULT_NAMESPACE) | {self.name}
 
 
 @dataclass(eq=False)
@@ -392,3 +521,153 @@ def _namespace_of(container: Container) -> str:
 def _has_no_replicas(container: Container) -> bool:
     count = replicas(container.definition.body) if container.definition else None
     return count is not None and count.value == "0"
+
+
+class Workload(NamedTuple):
+    """An object that starts pods. `ports` (names and numbers) and `images` are by the name of the container."""
+
+    name: str
+    namespace: str
+    place: EditableSpan
+    labels: Mapping[str, str]
+    label_places: Sequence[EditableSpan]
+    ports: Mapping[str, Sequence[tuple[str, int | None]]]
+    images: Mapping[str, str]
+    #: The count of its replicas, if that is zero.
+    stopped_at: EditableSpan | None
+    is_certain: bool
+
+    def port_named(self, target: str) -> int | None:
+        """Return the number of a ``targetPort``, or None if the pod has no port of that name."""
+        named = (port for ports in self.ports.values() for name, port in ports if name == target)
+        return number(target) or next(named, None)
+
+    def containers_with(self, port: int | None) -> set[str]:
+        """Return the names of the containers that declare a port."""
+        return {name for name, ports in self.ports.items() if any(port == own for _, own in ports)}
+
+
+class KubernetesObjects:
+    """The objects of a project. A malformed one is left out, because the project's own check reports it."""
+
+    def __init__(self, project: Project, objects: Sequence[object]) -> None:
+        self._project = project
+        resources = (resource for resource in objects if isinstance(resource, KubernetesObject))
+        self._objects = [*{resource.key: resource for resource in resources}.values()]
+
+    @cached_property
+    def services(self) -> dict[str, KubernetesService]:
+        """Return the Services by name. A name that several namespaces have starts with the namespace."""
+        services = {}
+        for key, resource in self._keyed(("Service",)):
+            with suppress(Invalid):
+                services[key] = self._service(key, resource)
+        return services
+
+    @cached_property
+    def workloads(self) -> dict[str, Workload]:
+        """Return the workloads, with keys like those of the Services."""
+        workloads = {}
+        for key, resource in self._keyed(WORKLOADS):
+            with suppress(Invalid):
+                workloads[key] = self._workload(resource)
+        return workloads
+
+    @cached_property
+    def stopped_resources(self) -> dict[tuple[str, str], EditableSpan]:
+        """Return the count of each custom resource that has no replicas, by its kind and name."""
+        counts = {}
+        for resource in self._project.custom_resources:
+            for path, value in walk(resource.body):
+                if path == ("spec", "replicas") and value.value == "0":
+                    counts[resource.kind, resource.name.value] = self._place(value)
+        return counts
+
+    def workload_named(self, name: str, namespace: str) -> Workload | None:
+        """Return a workload. Its namespace matters only if several have the name."""
+        return self.workloads.get(name) or self.workloads.get(f"{namespace or DEFAULT_NAMESPACE}/{name}")
+
+    def selected_by(self, service: KubernetesService) -> list[Workload]:
+        """Return the workloads whose pods a Service selects."""
+        wanted = service.selector.items()
+        fewest = min((self._labelled.get(label, ()) for label in wanted), key=len, default=())
+        matching = (workload for workload in fewest if wanted <= workload.labels.items())
+        return [workload for workload in matching if len({workload.namespace, service.namespace} - {""}) < 2]
+
+    def selecting(self, workload: Workload) -> Sequence[str]:
+        """Return the keys of the Services that select a workload."""
+        return self._selecting.get((workload.namespace, workload.name), ())
+
+    @cached_property
+    def _selecting(self) -> Mapping[tuple[str, str], Sequence[str]]:
+        keys = defaultdict(list)
+        for key, service in self.services.items():
+            for workload in self.selected_by(service):
+                keys[workload.namespace, workload.name].append(key)
+        return keys
+
+    @cached_property
+    def _labelled(self) -> Mapping[tuple[str, str], Sequence[Workload]]:
+        labelled = defaultdict(list)
+        for workload in self.workloads.values():
+            for label in workload.labels.items():
+                labelled[label].append(workload)
+        return labelled
+
+    def _keyed(self, kinds: Sequence[str]) -> Iterator[tuple[str, KubernetesObject]]:
+        resources = [resource for resource in self._objects if resource.kind in kinds]
+        uses = Counter(resource.name.value for resource in resources)
+        for resource in resources:
+            name = resource.name.value
+            yield name if uses[name] == 1 else f"{resource.namespace}/{name}", resource
+
+    def _service(self, key: str, resource: KubernetesObject) -> KubernetesService:
+        spec, ports = resource.spec, {}
+        for entry in tables(spec, "ports"):
+            port = entry.scalar("port")
+            if port and (outer := number(port.value)) and entry.string("protocol") in ("", "TCP"):
+                target = entry.scalar("targetPort") or port
+                ports[outer] = Forward(self._place(port), target.value, self._place(target))
+        labels = selector(resource) if spec.table("selector") and "externalName" not in spec else {}
+        places = [*self._places_in(spec.get("selector")), self._place(spec.at.get("selector", resource.name))]
+        values = (value.value for part in ("selector", "ports") for _, value in walk(spec.get(part)))
+        return KubernetesService(
+            key=key,
+            name=resource.name.value.lower(),
+            namespace=resource.namespace if resource.has_namespace else "",
+            place=self._place(resource.name),
+            selector=labels,
+            selector_places=[*places, *self._places_in(resource.body.table("metadata").get("namespace"))],
+            ports=ports,
+            is_headless=spec.string("clusterIP") == "None",
+            is_certain=is_final(resource) and not (any(map(unknown_names, values)) or any(map(is_automatic, labels))),
+        )
+
+    def _workload(self, resource: KubernetesObject) -> Workload:
+        spec, labels = pod_spec(resource), pod_labels(resource)
+        ports, images = {}, {}
+        for container in (*tables(spec, "containers"), *tables(spec, "initContainers")):
+            entries = tables(container, "ports")
+            images[container.string("name")] = container.string("image")
+            ports[container.string("name")] = [
+                (entry.string("name"), number(entry.string("containerPort"))) for entry in entries
+            ]
+        count = resource.spec.scalar("replicas")
+        places = self._places_in(resource.spec.table("template").table("metadata").get("labels"))
+        return Workload(
+            name=resource.name.value,
+            namespace=resource.namespace if resource.has_namespace else "",
+            place=self._place(resource.name),
+            labels=labels,
+            label_places=[*places, *self._places_in(resource.body.table("metadata").get("namespace"))],
+            ports=ports,
+            images=images,
+            stopped_at=self._place(count) if count and count.value == "0" else None,
+            is_certain=is_final(resource) and not any(map(unknown_names, labels.values())),
+        )
+
+    def _places_in(self, value: Value) -> list[EditableSpan]:
+        return [self._place(scalar) for _, scalar in walk(value)]
+
+    def _place(self, value: Scalar) -> EditableSpan:
+        return EditableSpan(*real_place(self._project, value.source.file, value.span))

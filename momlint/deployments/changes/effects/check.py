@@ -22,13 +22,25 @@ from momlint.checking.options import Options
 from momlint.checking.results import FileResult, guarded
 from momlint.checking.suppressions import apply_ignores, ignore_entries
 from momlint.checking.units import units_of
-from momlint.deployments.changes.effects.discarding import DiscardAdvice
-from momlint.deployments.changes.effects.edited_containers import edited_containers
-from momlint.deployments.changes.effects.findings import LOSSES, count_judged, locate, needs_uses, problems_of
+from momlint.deployments.changes.effects.designs import rendered_files, settled, without_repeats
+from momlint.deployments.changes.effects.discarding import (
+    DiscardAdvice,
+    Mention,
+    added_entries,
+    discard_lists,
+    surviving,
+    uses_of,
+)
+from momlint.deployments.changes.effects.findings import (
+    LOSSES,
+    count_judged,
+    edited_containers,
+    locate,
+    needs_uses,
+    problems_of,
+)
 from momlint.deployments.changes.effects.matching import compare
-from momlint.deployments.changes.effects.mentions import Mention, added_entries, discard_lists, surviving, uses_of
 from momlint.deployments.changes.effects.records import Change, ChangeEffect, ManagedObjects
-from momlint.deployments.changes.effects.written import rendered_files, settled, without_repeats
 from momlint.findings import Finding, Problem
 from momlint.model.units import Deployment, Unit
 from momlint.readers.formats.helm import is_chart
@@ -201,7 +213,7 @@ class ChangeEffects:
             self._old_modules = old_graph.files_of(affected)
             if not self._old_modules:
                 return []
-            from momlint.deployments.changes.effects.terraform.roots import read_objects
+            from momlint.deployments.changes.effects.terraform import read_objects
 
             old_access, products = access_to(old_files, base.workspace), known_products()
             old = read_objects(self._old_modules, old_access, base.workspace.variables, products)
@@ -216,7 +228,7 @@ class ChangeEffects:
         templates = {file: format_ for file, format_ in formats if file in affected and format_ in _STACK_FORMATS}
         if not templates:
             return []
-        from momlint.deployments.changes.effects.cloudformation.comparison import compare_stacks
+        from momlint.deployments.changes.effects.cloudformation import compare_stacks
 
         with base.entered():
             old = _read_stacks(templates, base.workspace)
@@ -234,7 +246,7 @@ class ChangeEffects:
             old = candidates(self._base.workspace)
         if not old:
             return []
-        from momlint.deployments.changes.effects.workloads.supporting import supporting_changes
+        from momlint.deployments.changes.effects.workloads.storage import supporting_changes
 
         deployed = _contents({file for names in self._names for file in names}, self._workspace)
         return [*supporting_changes(old, candidates(self._workspace), deployed, coordinators)]
@@ -246,7 +258,7 @@ class ChangeEffects:
         new = {file: data for file, data in edited.items() if b"clusterIP" in data}
         if not new:
             return []
-        from momlint.deployments.changes.effects.workloads.services import service_changes
+        from momlint.deployments.changes.effects.workloads.comparison import service_changes
 
         with self._base.entered():
             old = _contents(new, self._base.workspace)
@@ -279,7 +291,7 @@ class ChangeEffects:
             return []
         from momlint.deployments.changes.effects.deployed import read_deployed
         from momlint.deployments.changes.effects.pairing import compare_deployed
-        from momlint.deployments.changes.effects.workloads.claims import claim_changes, files_naming, read_claims
+        from momlint.deployments.changes.effects.workloads.storage import claim_changes, files_naming, read_claims
 
         old_claims = read_claims(old_contents)
         new_units = [pair for pair in zip(self._units, self._names, strict=True) if is_grouped(pair[0])]
@@ -325,7 +337,7 @@ def _contents(files: Iterable[str], workspace: Workspace) -> dict[str, bytes]:
 
 
 def _read_stacks(templates: Mapping[str, str], workspace: Workspace) -> ManagedObjects:
-    from momlint.deployments.changes.effects.cloudformation.reading import read_stacks
+    from momlint.deployments.changes.effects.cloudformation import read_stacks
 
     present = {file: format_ for file, format_ in templates.items() if os.path.isfile(file)}
     return read_stacks(present, access_to([*templates], workspace), workspace.variables, known_products())

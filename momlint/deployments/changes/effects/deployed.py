@@ -11,9 +11,15 @@ from typing import Final, NamedTuple
 from momlint.base.loading import load
 from momlint.checking.reading import open_unit
 from momlint.checking.units import units_of
-from momlint.deployments.changes.effects.documents import field_value, location_in
-from momlint.deployments.changes.effects.identities import scope_in
-from momlint.deployments.changes.effects.records import FieldValue, ManagedObject, Protection, persistence_of
+from momlint.deployments.changes.effects.matching import scope_in
+from momlint.deployments.changes.effects.records import (
+    FieldValue,
+    ManagedObject,
+    Protection,
+    field_value,
+    location_in,
+    persistence_of,
+)
 from momlint.deployments.changes.effects.workloads.reading import Workload, workloads_of
 from momlint.deployments.guesses import inputs_of
 from momlint.model.facts.stores import Cluster

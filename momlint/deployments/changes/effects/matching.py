@@ -2,30 +2,46 @@
 
 The tool deletes a store if its address is gone, or if an edit needs a new object. The store's *successor* is the object
 that declares its name afterwards. With a successor the store is recreated, and without one it is replaced or removed.
+
+Pairs each object of the base with the object that has its address in the new revision.
+
+Finds the objects that a broker deletes along with an exchange, a queue or a virtual host.
+
+Finds the successors of objects that may have moved to another file, overlay or name.
 """
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections import Counter, defaultdict
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from typing import NamedTuple, TypeAlias, TypeVar
 
-from momlint.deployments.changes.effects.addresses import is_within, steps_of
-from momlint.deployments.changes.effects.dependants import with_dependants
-from momlint.deployments.changes.effects.edits import edits_by_effect, name_of
 from momlint.deployments.changes.effects.records import (
     Change,
     ChangeEffect,
     FieldEdit,
     ManagedObject,
     ManagedObjects,
+    NamedObject,
     Persistence,
     Protection,
     ScopedAddress,
     Unread,
 )
-from momlint.deployments.changes.effects.table import DeployingTool, kinds
-from momlint.deployments.changes.effects.tracking import ObjectPair, pairs_of, scopes_of
+from momlint.deployments.changes.effects.table import (
+    Dependant,
+    DeployingTool,
+    edits_by_effect,
+    kinds,
+    name_of,
+    value_of,
+)
+from momlint.deployments.changes.effects.terraform_addresses import destinations, is_within, steps_of
+from momlint.readers.formats.kubernetes import KUSTOMIZATIONS
+from momlint.readers.formats.model import Project
+from momlint.source.placeholders import unknown_names
+from momlint.source.values import folder_of
 
 #: The effects that an effect of the same object makes irrelevant.
 _OVERRIDES = {
@@ -33,6 +49,11 @@ _OVERRIDES = {
     ChangeEffect.REFUSED: frozenset({ChangeEffect.APPLIED, ChangeEffect.TRIMMED, ChangeEffect.REPLACED}),
     ChangeEffect.REPLACED: frozenset({ChangeEffect.APPLIED, ChangeEffect.TRIMMED, ChangeEffect.UNSUPPORTED}),
 }
+
+#: An object in the base and in the new revision.
+_Versions: TypeAlias = tuple[ManagedObject, ManagedObject]
+
+T = TypeVar("T")
 
 
 def compare(old: ManagedObjects, new: ManagedObjects) -> list[Change]:
@@ -187,3 +208,146 @@ def _as_object(entry: Unread | None) -> ManagedObject | None:
     if entry is None or entry.at is None:
         return None
     return ManagedObject("terraform.block", entry.scope, entry.address or entry.at.file, None, entry.at)
+
+
+class ObjectPair(NamedTuple):
+    """An old object, the `scope` and `address` that it has after all moves, and the object that is declared there."""
+
+    old: ManagedObject
+    scope: str
+    address: str
+    new: ManagedObject | None
+
+
+def scopes_of(revision: ManagedObjects) -> set[str]:
+    """Return the scopes that exist in a revision, whether or not they could be read."""
+    return revision.scopes | {entry.scope for entry in revision.objects} | {entry.scope for entry in revision.unread}
+
+
+def pairs_of(old: ManagedObjects, new: ManagedObjects) -> list[ObjectPair]:
+    """Return a pair for each old object."""
+    renamed, declared = _renamed_scopes(old, new), _by_scope(new.objects)
+    pairs = []
+    for old_scope, objects in _by_scope(old.objects).items():
+        scope = renamed.get(old_scope, old_scope)
+        tracked = {address for kind, address in objects if kinds()[kind].tool is DeployingTool.TERRAFORM}
+        moves = [move for move in new.moves if move.scope == scope]
+        moved = destinations(tracked, {address for _, address in declared[scope]}, moves)
+        for managed in objects.values():
+            address = moved.get(managed.address, managed.address)
+            pairs.append(ObjectPair(managed, scope, address, declared[scope].get((managed.kind, address))))
+    return pairs
+
+
+def _by_scope(objects: Iterable[ManagedObject]) -> dict[str, dict[tuple[str, str], ManagedObject]]:
+    scopes: dict[str, dict[tuple[str, str], ManagedObject]] = defaultdict(dict)
+    for managed in objects:
+        scopes[managed.scope][managed.kind, managed.address] = managed
+    return scopes
+
+
+def _renamed_scopes(old: ManagedObjects, new: ManagedObjects) -> dict[str, str]:
+    """Map each scope that is gone to the added scope that continues it, as after renaming a folder.
+
+    That scope has the same Terraform state, or else the most objects and values in common. A tie gives no result.
+    """
+    old_scopes, new_scopes = scopes_of(old), scopes_of(new)
+    before, after = _by_scope(old.objects), _by_scope(new.objects)
+    renamed = {}
+    for scope in sorted(old_scopes - new_scopes):
+        backend = old.backends.get(scope)
+        scores: Counter[str] = Counter()
+        for candidate in sorted(new_scopes - old_scopes):
+            if backend and candidate in new.backends:
+                if new.backends[candidate] != backend:
+                    continue
+                scores[candidate] += 1
+            for key in before[scope].keys() & after[candidate].keys():
+                scores[candidate] += _similarity(before[scope][key], after[candidate][key])
+        best = [candidate for candidate, score in scores.items() if score and score == max(scores.values())]
+        if len(best) == 1:
+            renamed[scope] = best[0]
+    claims = Counter(renamed.values())
+    return {scope: successor for scope, successor in renamed.items() if claims[successor] == 1}
+
+
+def _similarity(old: ManagedObject, new: ManagedObject) -> int:
+    if (old.name, old.broker) != (new.name, new.broker):
+        return 0
+    return 1 + sum(old.fields[name].value == new.fields[name].value for name in old.fields if name in new.fields)
+
+
+def with_dependants(changes: Iterable[Change], kept: Sequence[_Versions]) -> Iterator[Change]:
+    """Yield the changes, and the loss of their dependants. `kept` pairs the objects that keep their address."""
+    for change in changes:
+        kind = kinds()[change.old.kind]
+        lost: tuple[NamedObject, ...] = ()
+        if kind.dependants and change.effect in (ChangeEffect.RECREATED, ChangeEffect.PRUNED, ChangeEffect.REMOVED):
+            lost = tuple(
+                NamedObject(kinds()[old.kind].noun, old.shown_name)
+                for old, new in _in_environment(change.old, kept)
+                if any(_depends(old, change.old, entry) for entry in kind.dependants) and not _is_recreated(old, new)
+            )
+        if lost:
+            yield replace(change, effect=ChangeEffect.CASCADED, dependants=lost)
+        if kind.is_store or not change.effect.is_loss:
+            yield change
+        elif kind.dependants and not lost and change.effect in (ChangeEffect.RECREATED, ChangeEffect.PRUNED):
+            yield replace(change, effect=ChangeEffect.CASCADED)  # Applications may have bound it.
+        elif not lost:
+            yield replace(change, effect=ChangeEffect.HARMLESS)
+
+
+def _in_environment(parent: ManagedObject, kept: Sequence[_Versions]) -> list[_Versions]:
+    """Return the objects that run with `parent`. If other manifests declare it too, each folder is an environment."""
+    near = [(old, new) for old, new in kept if old.broker == parent.broker and old.may_run_with(parent)]
+    if any((old.kind, old.name) == (parent.kind, parent.name) and old.scope != parent.scope for old, _ in near):
+        return [(old, new) for old, new in near if folder_of(old.scope) == folder_of(parent.scope)]
+    return near
+
+
+def _depends(candidate: ManagedObject, parent: ManagedObject, entry: Dependant) -> bool:
+    """Return whether an object names `parent`."""
+    if candidate.kind not in entry.kinds or not parent.name:
+        return False
+    wanted = {entry.field: parent.name, **entry.where}
+    return all(value_of(candidate, field).value == value for field, value in wanted.items())
+
+
+def _is_recreated(old: ManagedObject, new: ManagedObject) -> bool:
+    return "triggered" in new.traits or ChangeEffect.RECREATED in edits_by_effect(old, new)
+
+
+def scope_in(project: Project, file: str) -> str:
+    """Return the overlay, release or Compose project that applies a file. A plain manifest is applied by itself."""
+    if project.rendered or project.compose_files or project.file.rpartition("/")[2] in (*KUSTOMIZATIONS, "Chart.yaml"):
+        return f"{project.file}#{project.variant}".removesuffix("#")
+    return file
+
+
+def may_be_equal(first: str, second: str) -> bool:
+    """Return whether two names or namespaces may be one. An omitted value or a placeholder may stand for any."""
+    return first == second or not (first and second) or bool(unknown_names(first + second))
+
+
+def matched_groups(
+    old: Iterable[T], new: Iterable[T], identities: Iterable[Callable[[T], Hashable]]
+) -> Iterator[tuple[list[T], list[T]]]:
+    """Yield the old and new entries that share an identity, trying each in turn. The identity None matches nothing.
+
+    Each remaining old entry follows, without new ones.
+    """
+    before, after = dict(enumerate(old)), dict(enumerate(new))
+    for identity in identities:
+        successors = _grouped(after, identity)
+        for shared, keys in _grouped(before, identity).items():
+            if shared is not None and shared in successors:
+                yield [before.pop(key) for key in keys], [after.pop(key) for key in successors[shared]]
+    yield from (([entry], []) for entry in before.values())
+
+
+def _grouped(entries: Mapping[int, T], identity: Callable[[T], Hashable]) -> dict[Hashable, list[int]]:
+    groups = defaultdict(list)
+    for key, entry in entries.items():
+        groups[identity(entry)].append(key)
+    return groups

@@ -10,7 +10,6 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Seq
 from dataclasses import replace
 from typing import Final, NamedTuple
 
-from momlint.deployments.changes.effects.dependants import with_dependants
 from momlint.deployments.changes.effects.deployed import (
     Deployed,
     DeployedResource,
@@ -18,9 +17,13 @@ from momlint.deployments.changes.effects.deployed import (
     can_exist,
     imported_object,
 )
-from momlint.deployments.changes.effects.documents import document_fields
-from momlint.deployments.changes.effects.identities import matched_groups, may_be_equal
-from momlint.deployments.changes.effects.matching import compare_pair, with_persistence
+from momlint.deployments.changes.effects.matching import (
+    compare_pair,
+    matched_groups,
+    may_be_equal,
+    with_dependants,
+    with_persistence,
+)
 from momlint.deployments.changes.effects.records import (
     Change,
     ChangeEffect,
@@ -28,6 +31,7 @@ from momlint.deployments.changes.effects.records import (
     ManagedObject,
     NamedObject,
     Persistence,
+    document_fields,
     persistence_of,
 )
 from momlint.deployments.changes.effects.resulting import ResultingState

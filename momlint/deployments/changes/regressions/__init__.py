@@ -19,8 +19,8 @@ from collections.abc import Sequence
 from momlint.checking.options import Options
 from momlint.checking.results import FileResult, add_problem
 from momlint.checking.suppressions import CHANGE_RULES
+from momlint.deployments.changes.regressions.escalated_warnings import raise_regressions
 from momlint.deployments.changes.regressions.lost_connections import LostConnections
-from momlint.deployments.changes.regressions.old_doubts import raise_regressions
 from momlint.deployments.changes.regressions.refused_files import (
     hide_gaps,
     invalid_documents,

@@ -2,16 +2,21 @@
 
 Without a base, an address that leads to no broker counts as external. If it reached a broker in the base, and nothing
 can have taken that name, it now leads nowhere. Any other client that is no longer checked gets a note (MOM848).
+
+Decides whether a host name that led to a broker in the base now leads nowhere.
+
+Records which addresses of the work tree still lead to a broker. It opens no deployment, so it is cheap.
 """
 
 from __future__ import annotations
 
 import os
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from functools import cache, cached_property
 from typing import NamedTuple
 
+from momlint.base.hosts import is_internal, is_loopback, service_of
 from momlint.base.old_files import old_name
 from momlint.base.phrasing import listed, phrase
 from momlint.base.read_cache import real_path
@@ -24,22 +29,22 @@ from momlint.deployments.changes.containers import (
     mounted_paths,
     variable_at,
 )
-from momlint.deployments.changes.regressions.additions import is_document
-from momlint.deployments.changes.regressions.reached import Reached, answered_sessions, links_of
-from momlint.deployments.changes.regressions.revisions import Client, Contents, Revisions, places_of
-from momlint.deployments.changes.regressions.vacant_names import VacantNames
+from momlint.deployments.changes.regressions.revisions import Client, Contents, Revisions, is_document, places_of
 from momlint.findings import Finding, Problem, Related, Span
 from momlint.findings.census import CensusEntry, WorkloadOutcome, WorkloadRole
 from momlint.model.network.addresses import Address
 from momlint.model.network.applications import Application, link_sessions
 from momlint.model.network.broker import Broker
-from momlint.model.network.peers import PeerKey
+from momlint.model.network.peers import PeerKey, Resolution
 from momlint.model.opened import real_location
-from momlint.model.units import Deployment, Package
+from momlint.model.units import DeployedClient, Deployment, Package
 from momlint.readers.checks.certainty import graded
 from momlint.readers.formats.guesses import Guess, GuessKind
+from momlint.readers.formats.kubernetes import KUSTOMIZATIONS
 from momlint.readers.formats.model import Project, Service, real_place
+from momlint.readers.inputs.addresses.endpoints import names_on_networks
 from momlint.readers.inputs.clients.reading import Running, applications_of
+from momlint.readers.products.identification import broker_distribution
 
 _Location = tuple[str, Span]
 #: A finding locates this many of the other callers.
@@ -378,3 +383,161 @@ def _fault(losses: Sequence[_Loss]) -> Problem:
     file, span = first.at
     problem = Problem("MOM808", span, message, advice, tuple(related), file=file, label="connection fails", data=data)
     return graded(problem, first.doubt)
+
+
+class VacantNames:
+    """The host names that a change gives up. `applied` has the files that each kustomization applied in the base."""
+
+    def __init__(self, revisions: Revisions, applied: Mapping[str, set[str]]) -> None:
+        self._revisions, self._applied = revisions, applied
+
+    def is_gone(self, address: Address, targets: Sequence[str], unit: Deployment) -> bool:
+        """Return whether an address named the container of a broker, and nothing can have that name now."""
+        broker = self._revisions.old.contents(unit).opened.workloads.get(targets[0]) if targets else None
+        if broker is None or is_loopback(address.host):
+            return False
+        is_qualified_name = broker.pod and service_of(address.host, "")[1] == broker.pod.namespace.name
+        if not (is_internal(address.host) or is_qualified_name) or self._may_be_replaced:
+            return False
+        home = project_of(targets[0])
+        homes = {(package.file, package.variant) for package in unit.packages if package.file == home}
+        brokers = ((target, variant) for target in targets for _, variant in homes)
+        if not self._new_brokers.isdisjoint(brokers):
+            return False  # The broker still runs, and has only lost the name.
+        dropped = self._applied.get(home, ())
+        for host in (address.host, service_of(address.host, "")[0]):
+            takers = self._holders[host] - (self._old_holders[host] - homes)
+            if any(file not in dropped for file, _ in takers):
+                return False
+        return True
+
+    @cached_property
+    def _new_brokers(self) -> set[tuple[str, str]]:
+        """Return the id of each broker in the work tree, with each variant that starts it."""
+        packages = (package for unit in self._revisions.new.units for package in unit.packages)
+        return {(f"{package.file}#{name}", package.variant) for package in packages for name in package.services}
+
+    @cached_property
+    def _holders(self) -> Mapping[str, set[tuple[str, str]]]:
+        return _holders_of_names(self._revisions.new.projects.values())
+
+    @cached_property
+    def _old_holders(self) -> Mapping[str, set[tuple[str, str]]]:
+        return _holders_of_names(self._revisions.old.projects.values())
+
+    @cached_property
+    def _may_be_replaced(self) -> bool:
+        """Return whether the change adds a broker, unread input or another possible source of names."""
+        revisions = self._revisions
+        added = _name_takers(revisions.new.projects.values()) - _name_takers(revisions.old.projects.values())
+        return bool(added) or revisions.additions.may_supply_names
+
+
+def _holders_of_names(projects: Iterable[Project]) -> Mapping[str, set[tuple[str, str]]]:
+    """Map each host name to the main file and variant of each project in which a running service has it."""
+    holders = defaultdict(set)
+    for project in projects:
+        for service in project.services:
+            # A Kubernetes Service without pods has a placeholder without an image.
+            if service.container.image or project.compose_files:
+                for _, host in names_on_networks(service):
+                    holders[host].add((project.file, project.variant))
+    return holders
+
+
+def _name_takers(projects: Iterable[Project]) -> set[Hashable]:
+    """Return the brokers, the unread workloads and the gaps of some projects."""
+    takers: set[Hashable] = set()
+    for project in projects:
+        # The files show every name of a pod, so `_holders_of_names` decides for it.
+        takers.update(service.name for service in project.services if broker_distribution(service) and not service.pod)
+        takers.update((workload.name, workload.file) for workload in project.unread)
+        takers.update((problem.file, problem.message) for problem in project.problems)
+    return takers
+
+
+class Reached:
+    """The addresses of the new deployments that a broker answers."""
+
+    def __init__(self, revisions: Revisions) -> None:
+        #: The number of each client's sessions that a broker answers.
+        self.sessions: Counter[str] = Counter()
+        #: The ids of the clients that are checked, even against a broker that may not run with them.
+        self.attached: set[str] = set()
+        self.answered: set[PeerKey] = set()
+        #: The new deployment of each packaged broker.
+        self.homes: dict[str, Deployment] = {}
+        #: The files that each kustomization with brokers applied in the base.
+        self.applied: dict[str, set[str]] = defaultdict(set)
+        for package in (package for unit in revisions.old.units for package in unit.packages):
+            if os.path.basename(package.file) in KUSTOMIZATIONS:
+                self.applied[package.file].update(file for file in package.files if file != package.file)
+        old_reaches = (reach for unit in revisions.old.units for each in _clients_of(unit) for reach in each.reaches)
+        self._certain_before = {key for _, key, resolution in old_reaches if not resolution.doubt}
+        #: The other Compose file of each address that only a shared folder now leads to a broker.
+        self.paired: dict[PeerKey, str] = {}
+        for unit in revisions.new.units:
+            for package, clients in unit.clients:
+                for client in clients:
+                    self._add_client(package, client)
+            for package in unit.packages:
+                self.homes.update((f"{package.file}#{service}", unit) for service in package.services)
+            # The configuration of a removed container may stay behind, and then counts as a standalone broker.
+            standalone = {loose.file for loose in unit.loose}
+            for key, resolution in links_of(unit):
+                if resolution.kind == "declared" or not standalone.issuperset(resolution.targets):
+                    self.answered.add(key)
+
+    def _add_client(self, package: Package, client: DeployedClient) -> None:
+        """Record what a client of the work tree reaches.
+
+        A broker that its kustomization no longer lists has become a project of its own, which nothing applies.
+        A broker in another Compose file of the folder may never run with the client.
+        """
+        applied, sessions = self.applied.get(package.file, ()), set()
+        for session, key, resolution in client.reaches:
+            project = project_of(resolution.targets[0]) if resolution.targets else ""
+            if key is None:
+                continue
+            self.attached.add(client.id)
+            if resolution.doubt and key in self._certain_before:
+                self.paired[key] = project
+            elif project not in applied or project in package.files:
+                sessions.add(session)
+                self.answered.add(key)
+        self.sessions[client.id] = max(self.sessions[client.id], len(sessions))
+
+    def may_have_lost(self, unit: Deployment) -> bool:
+        """Return whether a client or a link of an old deployment may have lost its broker."""
+        links = (key for key, resolution in links_of(unit) if any(map(project_of, resolution.targets)))
+        if any(map(self.is_lost_link, links)):
+            return True
+        return any(map(self.has_fewer_sessions, _clients_of(unit)))
+
+    def has_fewer_sessions(self, client: DeployedClient) -> bool:
+        """Return whether a client of the base now has fewer answered sessions under the same id."""
+        return len(answered_sessions(client)) > self.sessions[client.id]
+
+    def is_lost_link(self, key: PeerKey) -> bool:
+        """Return whether a broker still runs, and no container answers one of its old addresses."""
+        return key[0] in self.homes and key not in self.answered
+
+
+def _clients_of(unit: Deployment) -> Iterator[DeployedClient]:
+    return (client for _, clients in unit.clients for client in clients)
+
+
+def links_of(unit: Deployment) -> Iterator[tuple[PeerKey, Resolution]]:
+    """Yield the resolved addresses of a deployment's brokers and mirrors."""
+    yield from unit.peers
+    yield from unit.cluster_peers
+
+
+def project_of(broker: str) -> str:
+    """Return the main file of the project in the id of a packaged broker."""
+    return broker.rpartition("#")[0]
+
+
+def answered_sessions(client: DeployedClient) -> set[int]:
+    """Return the numbers of the sessions that have a known address of a broker."""
+    return {session for session, key, _ in client.reaches if key}

@@ -78,8 +78,7 @@ class RenameCheck:
     def _check(self, units: Sequence[Unit], results: Sequence[FileResult]) -> FileResult:
         if not (replacements := self.replacements):
             return FileResult()
-        from momlint.deployments.changes.renames.deployed import DeployedNames
-        from momlint.deployments.changes.renames.rule import may_mention, one_sided_renames
+        from momlint.deployments.changes.renames.rule import DeployedNames, may_mention, one_sided_renames
 
         names = frozenset(name for old, mention in replacements for name in (old, mention.name))
         mentions: list[NameMention] = []

@@ -8,10 +8,15 @@ from functools import cache, cached_property, partial
 from typing import Final
 
 from momlint.base.phrasing import counted, phrase
+from momlint.deployments.designs.clusters import MissingStores
 from momlint.deployments.designs.context import DIFFERS, Difference, Sides, store_difference
-from momlint.deployments.designs.contradicted import FindStated, StatedValue
-from momlint.deployments.designs.listed import DeployedLinks, without_shown, without_shown_at
-from momlint.deployments.designs.missing_stores import MissingStores
+from momlint.deployments.designs.required_settings import (
+    DeployedLinks,
+    FindStated,
+    StatedValue,
+    without_shown,
+    without_shown_at,
+)
 from momlint.findings import Draft
 from momlint.findings.settings import Setting
 from momlint.model.bridged.network import net_of

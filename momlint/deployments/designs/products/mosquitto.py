@@ -6,11 +6,9 @@ from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 
 from momlint.base.phrasing import phrase
-from momlint.deployments.designs.compose import unserved_ports
+from momlint.deployments.designs.compose import refused_waiting_job, unserved_ports
 from momlint.deployments.designs.context import DIFFERS, Difference, Sides
-from momlint.deployments.designs.contradicted import FindStated, StatedValue
-from momlint.deployments.designs.listed import DeployedLinks, without_shown
-from momlint.deployments.designs.waiting_job import refused_waiting_job
+from momlint.deployments.designs.required_settings import DeployedLinks, FindStated, StatedValue, without_shown
 from momlint.findings import Draft
 from momlint.findings.settings import Setting
 from momlint.model.facts import product_settings as facts

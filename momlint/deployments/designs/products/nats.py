@@ -7,13 +7,10 @@ from functools import lru_cache
 from itertools import product
 
 from momlint.base.errors import TooLarge
-from momlint.deployments.designs.compose import unserved_ports
+from momlint.deployments.designs.compose import refused_waiting_job, unserved_ports
 from momlint.deployments.designs.context import Difference, Sides
-from momlint.deployments.designs.contradicted import FindStated
-from momlint.deployments.designs.deployed_streams import DeployedStream
-from momlint.deployments.designs.listed import without_shown
-from momlint.deployments.designs.streams import StreamComparison
-from momlint.deployments.designs.waiting_job import refused_waiting_job
+from momlint.deployments.designs.required_settings import FindStated, without_shown
+from momlint.deployments.designs.streams import DeployedStream, StreamComparison
 from momlint.findings.settings import Setting
 from momlint.model.facts import nats_settings as facts
 from momlint.model.topology.covering import covers

@@ -8,8 +8,13 @@ from functools import cached_property, partial
 
 from momlint.base.phrasing import phrase
 from momlint.deployments.designs.context import DIFFERS, Difference, Sides
-from momlint.deployments.designs.contradicted import FindStated, StatedValue
-from momlint.deployments.designs.listed import DeployedLinks, without_shown, without_shown_at
+from momlint.deployments.designs.required_settings import (
+    DeployedLinks,
+    FindStated,
+    StatedValue,
+    without_shown,
+    without_shown_at,
+)
 from momlint.findings import Draft
 from momlint.findings.settings import Setting
 from momlint.model.bridged.stores import BoundQueues

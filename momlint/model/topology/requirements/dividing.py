@@ -23,7 +23,7 @@ from momlint.model.facts.clients import ClientHop
 from momlint.model.facts.stores import Cluster
 from momlint.model.topology.membership import MEMBER_PREFIX
 from momlint.model.topology.requirements.client_entries import HopIndex, client_items, is_queue
-from momlint.model.topology.sections.failures_model import tolerated_cases
+from momlint.model.topology.sections.failures import tolerated_cases
 from momlint.model.topology.sections.selector_text import LinksBetween, SelectorList, items_of, selectors_in
 from momlint.model.topology.spellings import SCENARIO_PATHS
 from momlint.model.topology.takeover import ROLES, target_names
@@ -33,7 +33,7 @@ from momlint.source.node_names import NO_NAMES, NodeNames
 
 if TYPE_CHECKING:
     from momlint.model.topology.model import FailuresEntry, TopicEntry
-    from momlint.model.topology.sections.failures_model import Tolerated, ToleratedWord, TolerateEntry
+    from momlint.model.topology.sections.failures import Tolerated, ToleratedWord, TolerateEntry
 
 T = TypeVar("T")
 

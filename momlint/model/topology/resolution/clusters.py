@@ -23,7 +23,7 @@ from momlint.model.topology.topic_numbers import StatedNumbers, TopicNumbers
 from momlint.model.topology.written_members import WrittenMember
 
 if TYPE_CHECKING:
-    from momlint.model.topology.resolution.kind_lowering import Locate
+    from momlint.model.topology.resolution.link_kinds import Locate
 
 
 def declared_clusters(context: ResolutionContext, locate: Locate) -> list[Cluster]:
@@ -137,8 +137,7 @@ def _add_streams(
     context: ResolutionContext, topology: Topology, written: Sequence[Topic], entries: Mapping[Place, EntryStore]
 ) -> None:
     """Like `add_stores`, for NATS. A cluster gets the origins that may lie in it."""
-    from momlint.model.topology.resolution.narrowed_links import narrowed_links
-    from momlint.model.topology.resolution.streams import StreamResolver
+    from momlint.model.topology.resolution.streams import StreamResolver, narrowed_links
 
     streams = StreamResolver(context, topology, written, entries)
     topology.entry_stores = streams.entry_stores()

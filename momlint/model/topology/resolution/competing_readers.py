@@ -14,7 +14,7 @@ from typing import NamedTuple
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.model.topology.covering import overlap
-from momlint.model.topology.direct_queues import reached_queues
+from momlint.model.topology.exchanges import reached_queues
 from momlint.model.topology.resolution.context import ResolutionContext
 from momlint.model.topology.resolved import Link, Topology
 

@@ -2,6 +2,11 @@
 
 The deployed links always count. A written link gives them its id, latency and availability. It counts itself only for
 what it adds to them, and in a design only if no file can show it.
+
+Finds what a written link adds to the deployed links with the same ends, so that no path counts twice.
+
+For example, a written link for ``a/#`` and ``b/#`` adds only ``b/#`` to a bridge that forwards ``a/#``. Filters are
+compared one by one, so a filter stays if only several others together cover it.
 """
 
 from __future__ import annotations
@@ -9,28 +14,30 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
+from itertools import takewhile
 from typing import TYPE_CHECKING
 
 from momlint.findings import Place
 from momlint.model.facts.forwarding import FORWARDING
 from momlint.model.facts.syntaxes import Syntax
 from momlint.model.facts.wiring import WireNeed
+from momlint.model.network.protocols import translated
+from momlint.model.topology.covering import covers
 from momlint.model.topology.design import Design, Ends, WrittenBroker, directions, filters_of, servers_by_cluster
 from momlint.model.topology.membership import ClusterMembership
 from momlint.model.topology.nats_paths import forwards_all
 from momlint.model.topology.requirements.dividing import written_names
-from momlint.model.topology.resolution.added_links import added_by
 from momlint.model.topology.resolution.bridged import with_valid_filters
 from momlint.model.topology.resolution.brokers import BrokerResolver, guard_of
 from momlint.model.topology.resolution.context import ResolutionContext
 from momlint.model.topology.resolution.links import Links
-from momlint.model.topology.resolution.products import with_renaming_order
-from momlint.model.topology.resolved import Link
+from momlint.model.topology.resolution.routing import with_renaming_order
+from momlint.model.topology.resolved import Link, LinkFilter
 
 if TYPE_CHECKING:
     from momlint.model.facts.stores import Cluster
     from momlint.model.topology.model import BrokerEntry, LinkEntry
-    from momlint.model.topology.resolution.kind_lowering import KindLowering, LoweredLink
+    from momlint.model.topology.resolution.link_kinds import KindLowering, LoweredLink
 
 
 def designed_clusters(
@@ -354,3 +361,68 @@ def _with_measures(deployed: Link, direction: Link, written: Link) -> Link:
     return replace(
         deployed, latency_ms=forth, latency_ms_back=None if deployed.one_way else back, has_latency=written.has_latency
     )
+
+
+def added_by(written: Link, design: Design, syntax: Syntax) -> Link | None:
+    """Return a one-way link without the topics that the files already forward, or None if that leaves nothing."""
+    parallel = design.deployed.get(design.ends_of(written), ())
+    lists = [filters_of(deployed, syntax) for deployed in parallel if _reaches_as_far(deployed, written, design)]
+    if not lists:
+        return written
+    remaining = [*filters_of(written, syntax)]
+    for entries in lists:
+        remaining = [rest for entry in remaining for rest in _not_passed(entry, entries, remaining, syntax)]
+    if all(entry.deny for entry in remaining):
+        return None
+    passed = [entry for entries in lists for entry in takewhile(lambda entry: not entry.deny, entries)]
+    return replace(written, filters=(*_denials(passed, remaining, syntax), *remaining))
+
+
+def _not_passed(
+    entry: LinkFilter, deployed: Sequence[LinkFilter], written: Sequence[LinkFilter], syntax: Syntax
+) -> list[LinkFilter]:
+    """Return the parts of one of the `written` filters that the filters of a `deployed` link do not pass."""
+    if entry.deny:
+        return [entry]
+    blocked: list[LinkFilter] = []
+    for other in deployed:
+        if not other.deny and _includes(other, entry, syntax):
+            return blocked
+        if not other.deny or any(own.deny and _covers(own, other, syntax) for own in written):
+            continue
+        if _covers(other, entry, syntax):
+            break
+        if _covers(entry, other, syntax):
+            blocked.append(entry._replace(filter=other.filter, syntax=other.syntax))
+    return [entry]
+
+
+def _denials(passed: Sequence[LinkFilter], remaining: Sequence[LinkFilter], syntax: Syntax) -> list[LinkFilter]:
+    """Return filters that block the `passed` topics within the wider `remaining` filters."""
+    denials = {}
+    for entry in remaining:
+        for other in passed:
+            if not entry.deny and _includes(entry, other, syntax):
+                denials[other.filter] = LinkFilter(entry.place, other.filter, deny=True, syntax=other.syntax)
+    return [*denials.values()]
+
+
+def _reaches_as_far(deployed: Link, written: Link, design: Design) -> bool:
+    """Return whether a deployed link has the cost, hop limit and standbys that a written one states."""
+    if written.place in design.with_cost and written.cost != deployed.cost:
+        return False
+    if written.max_hops is not None and deployed.max_hops is not None and written.max_hops > deployed.max_hops:
+        return False
+    ends = (written.tail, deployed.tail), (written.head, deployed.head)
+    return all({*design.standbys_of(written, own)} <= {*design.standbys_of(deployed, other)} for own, other in ends)
+
+
+def _includes(wide: LinkFilter, narrow: LinkFilter, syntax: Syntax) -> bool:
+    """Return whether a filter matches all topics of another, and gives them the same names."""
+    has_same_names = (wide.strip, wide.add, wide.to) == (narrow.strip, narrow.add, narrow.to)
+    return has_same_names and _covers(wide, narrow, syntax)
+
+
+def _covers(wide: LinkFilter, narrow: LinkFilter, syntax: Syntax) -> bool:
+    own_syntax = wide.syntax or syntax
+    return covers(wide.filter, translated(narrow.filter, narrow.syntax or syntax, own_syntax), own_syntax)

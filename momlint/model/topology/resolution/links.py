@@ -1,27 +1,41 @@
-"""Resolves links, reports duplicates and self-links, and finds links by name."""
+"""Resolves links, reports duplicates and self-links, and finds links by name.
+
+Resolves ``backlog``, and reports the uses of it, ``max_outage`` and ``rate`` that cannot have a meaning.
+
+Gives each pair of brokers its own connection, if the written links of a product share a ``connection`` name.
+
+A bridge has one peer at a time. ``{from: gw, to: [main, backup], connection: uplink}`` is therefore two bridges.
+Each has its own queue and fails alone, and split horizon does not apply between them.
+Without a product, the name keeps joining all its links, because that is how a file describes the mesh of a cluster.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, NamedTuple
 
+from momlint.base.components import connected
 from momlint.base.phrasing import phrase
+from momlint.base.versions import parse_version
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.model.facts.choices import AddressChoice, Choice
+from momlint.model.facts.queue_limits import QUEUE_RULES, Backlog
 from momlint.model.facts.selectors import LinkSelector
 from momlint.model.facts.syntaxes import Syntax
 from momlint.model.facts.wiring import UNWIRED, Wiring
-from momlint.model.topology.resolution.backlogs import resolve_backlogs
 from momlint.model.topology.resolution.brokers import BrokerResolver
 from momlint.model.topology.resolution.context import ResolutionContext
-from momlint.model.topology.resolved import Link, LinkFilter
+from momlint.model.topology.resolved import Link, LinkFilter, Topology
+from momlint.model.topology.short_forms.empty_entries import empty_requirement
 from momlint.model.topology.validation.validate import Path
 
 if TYPE_CHECKING:
     from momlint.model.topology.configuration import LoweredConfiguration
-    from momlint.model.topology.model import FilterEntry, LinkEntry, TopologyFile
-    from momlint.model.topology.sections.link_model import ChoiceEntry
+    from momlint.model.topology.model import FilterEntry, LinkEntry, TopicEntry, TopologyFile
+    from momlint.model.topology.sections.links import ChoiceEntry
+
 
 _ONE_LINK = "remove one link, or give each parallel link a unique `id`"
 
@@ -410,3 +424,155 @@ class Links:
     @staticmethod
     def _endpoints_place(link: Link) -> Place:
         return Place(link.place.document, (*link.place.path, "to" if link.one_way else "between"), "value")
+
+
+def resolve_backlogs(
+    context: ResolutionContext, entry: LinkEntry, link: Place, ends: tuple[str, str]
+) -> tuple[Backlog, ...]:
+    """Resolve a link's ``backlog`` to one record for both directions, or one for each. Report a wrong direction."""
+    assert entry.backlog is not None
+    place = link.below("backlog")
+    if not isinstance(entry.backlog, dict):
+        return (Backlog(place, entry.backlog.max_messages, entry.backlog.max_age),)
+    senders = {"->".join(ends): ends[0]}
+    if entry.between:
+        senders["->".join(reversed(ends))] = ends[1]
+    backlogs = []
+    for direction, limits in entry.backlog.items():
+        if direction in senders:
+            backlogs.append(Backlog(place.below(direction), limits.max_messages, limits.max_age, senders[direction]))
+        else:
+            help_ = f"write {' or '.join(f'`{known}`' for known in senders)}"
+            message = phrase("not-a-direction", name=direction)
+            context.drafts.append(Draft("MOM102", place.below(direction).key, message, help_))
+            context.incomplete.add("links")
+    return tuple(backlogs)
+
+
+def complete_backlogs(context: ResolutionContext, topology: Topology, *, has_files: bool) -> None:
+    """Report the mistakes of a bridged topology in the three keys, and record the releases that decide the defaults."""
+    topics = [*_topic_entries(context)]
+    has_outage = any(entry.max_outage for _, entry in topics)
+    # A `backlog` may be empty only because its invalid keys were dropped.
+    drafts = [] if "links" in context.incomplete else [*_limit_mistakes(topology)]
+    if drafts:
+        context.incomplete.add("links")
+    drafts += _topic_mistakes(topics)
+    if has_files and not context.is_design:
+        drafts += _superseded(context, topology)
+    # An entry that was dropped may have had `max_outage`.
+    if not (has_outage or context.incomplete or drafts):
+        drafts += _without_outage(topics, topology)
+    first: dict[tuple[Place, str], Draft] = {}
+    for draft in drafts:
+        first.setdefault((context.origins.written(draft.place), draft.message), draft)
+    context.drafts += first.values()
+    if not has_files:
+        topology.releases = dict(_releases(context, topology))
+
+
+def _topic_entries(context: ResolutionContext) -> Iterator[tuple[Place, TopicEntry]]:
+    for number, model in context.models:
+        for name, entry in (model.topics or {}).items():
+            is_whole = name not in context.documents[number].partial_topics
+            if is_whole and entry is not None and (entry.max_outage or entry.rate):
+                yield Place(number, ("topics", name)), entry
+
+
+def _topic_mistakes(topics: list[tuple[Place, TopicEntry]]) -> Iterator[Draft]:
+    for place, entry in topics:
+        if entry.max_outage and not entry.durable:
+            message = phrase("requirement-needs-key", key="max_outage", needed="durable: true")
+            yield Draft("MOM102", place.below("max_outage").key, message, "add `durable: true`, or remove `max_outage`")
+        if entry.rate and not entry.publishers:
+            message = phrase("requirement-needs-key", key="rate", needed="publishers")
+            help_ = "move `rate` to the entry that lists the publishers, or add `publishers`"
+            yield Draft("MOM102", place.below("rate").key, message, help_)
+
+
+def _limit_mistakes(topology: Topology) -> Iterator[Draft]:
+    rules = QUEUE_RULES.get(topology.product or "")
+    for link in topology.links:
+        for backlog in link.backlogs:
+            if backlog.max_messages is None and backlog.max_age is None:
+                help_ = "state `max_messages` or `max_age`, or remove `backlog`"
+                yield Draft("MOM102", backlog.place, phrase("backlog-without-limits"), help_)
+            elif backlog.max_messages is not None and rules is not None and rules.max_messages is None:
+                message = phrase("product-counts-no-messages", product=topology.product)
+                help_ = f"state `{rules.max_age.name}` as `max_age`, and remove `max_messages`"
+                yield Draft("MOM102", backlog.place.below("max_messages").key, message, help_)
+
+
+def _superseded(context: ResolutionContext, topology: Topology) -> Iterator[Draft]:
+    """Warn of each ``backlog`` on a written link that only repeats a deployed one."""
+    used = {link.place for link in topology.links if link.backlogs}
+    for number, model in context.models:
+        for index, entry in context.indexed(number, ("links",), model.links or ()):
+            place = Place(number, ("links", index))
+            if entry.backlog is not None and place not in used:
+                message = phrase("idle-key", key="backlog", why=phrase("files-give-limits"))
+                help_ = "set `design: true` to compare it with the files, or remove `backlog`"
+                yield Draft("MOM102", place.below("backlog").key, message, help_, warned=True)
+
+
+def _without_outage(topics: list[tuple[Place, TopicEntry]], topology: Topology) -> Iterator[Draft]:
+    """Report the first ``rate`` and the first ``backlog`` of a topology in which no entry has ``max_outage``."""
+    rates = (place.below("rate") for place, _ in topics)
+    backlogs = (link.place.below("backlog") for link in topology.links if link.backlogs)
+    for key, places in (("rate", rates), ("backlog", backlogs)):
+        if (place := next(places, None)) is not None:
+            help_ = f"add `max_outage` to each `durable` entry of `topics`, or remove `{key}`"
+            yield empty_requirement(place.key, key, phrase("no-max-outage"), help_)
+
+
+def _releases(context: ResolutionContext, topology: Topology) -> Iterator[tuple[int, tuple[int, ...] | None]]:
+    """Yield the ``version`` of each broker that states one, and None for a broker of another product."""
+    stated: dict[str, tuple[int, ...] | None] = {}
+    for _, model in context.models:
+        for name, entry in (model.brokers or {}).items():
+            if entry is not None and entry.kind not in (None, topology.product):
+                stated[name] = None
+            elif entry is not None and entry.version is not None:
+                stated[name] = parse_version(entry.version, "the topology file").numbers
+    for number, broker in enumerate(topology.brokers):
+        if broker.id in stated:
+            yield number, stated[broker.id]
+
+
+def separate_bridges(topology: Topology, written: int) -> None:
+    """Rename each bridge that shares its ``connection`` with another bridge, as in ``uplink (gw->main)``.
+
+    The documents from number `written` on come from configuration files. Call this after the scenarios are resolved,
+    so that the written name still stands for all its links there.
+    """
+    if topology.product is None or topology.protocol != "relay":
+        return
+    links = list(topology.links)
+    by_name: dict[str, list[int]] = defaultdict(list)
+    for number, link in enumerate(links):
+        is_from_product = link.place.document >= written or link.kind is not None or link.written_id is not None
+        if link.connection is not None and not is_from_product:
+            by_name[link.connection].append(number)
+    for shared_name, numbers in by_name.items():
+        bridges = _bridges(links, numbers)
+        if len(bridges) == 1:
+            continue
+        for bridge in bridges:
+            # The id alone could be the name of another connection.
+            name = f"{shared_name} ({links[min(bridge)].id})"
+            for number in bridge:
+                links[number] = replace(links[number], connection=name)
+    topology.links = links
+
+
+def _bridges(links: Sequence[Link], numbers: Sequence[int]) -> list[list[int]]:
+    """Group some links by their ends. The links of one ``choice`` are the addresses of one bridge."""
+    first_by_ends: dict[frozenset[int], int] = {}
+    first_by_choice: dict[tuple[int, str], int] = {}
+    joined = []
+    for number in numbers:
+        link = links[number]
+        joined.append((number, first_by_ends.setdefault(frozenset((link.tail, link.head)), number)))
+        if link.choice is not None:
+            joined.append((number, first_by_choice.setdefault((link.tail, link.choice.group), number)))
+    return list(connected(numbers, joined))

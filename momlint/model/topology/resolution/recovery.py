@@ -19,7 +19,7 @@ from momlint.model.topology.validation.validate import CachedModels, Path
 
 if TYPE_CHECKING:
     from momlint.model.topology.resolution.recovery_patterns import PatternRoute
-    from momlint.model.topology.sections.failures_model import RecoveryRowEntry
+    from momlint.model.topology.sections.failures import RecoveryRowEntry
 
 
 def _scenarios_of(route: RecoveryRowEntry) -> tuple[str, Sequence[str]]:

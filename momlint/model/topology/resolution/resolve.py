@@ -18,35 +18,36 @@ from momlint.model.facts.inlets import Inlet
 from momlint.model.facts.stores import Cluster
 from momlint.model.facts.syntaxes import SYNTAXES, KeySyntax, has_wildcards
 from momlint.model.topology.bans import unwanted_publishers
+from momlint.model.topology.covering import is_refused
 from momlint.model.topology.guards import Guard
-from momlint.model.topology.key_expressions import is_refused
 from momlint.model.topology.membership import ClusterMembership
 from momlint.model.topology.requirements.partial_lists import lists_only_requirements
-from momlint.model.topology.resolution.backlogs import complete_backlogs
-from momlint.model.topology.resolution.bridge_connections import separate_bridges
 from momlint.model.topology.resolution.bridged import resolve_bridged
 from momlint.model.topology.resolution.brokers import BrokerResolver
 from momlint.model.topology.resolution.clients import ClientResolver
 from momlint.model.topology.resolution.cluster_keys import reject_cluster_keys
 from momlint.model.topology.resolution.context import ResolutionContext
 from momlint.model.topology.resolution.failover import complete_failover
-from momlint.model.topology.resolution.fields import reject_bridged_fields, reject_routed_fields
-from momlint.model.topology.resolution.idle import report_idle_keys
-from momlint.model.topology.resolution.latency import routes_by_latency, with_latencies_as_costs
-from momlint.model.topology.resolution.links import LinkFacts, Links
-from momlint.model.topology.resolution.products import apply_product, resolve_product
+from momlint.model.topology.resolution.links import LinkFacts, Links, complete_backlogs, separate_bridges
 from momlint.model.topology.resolution.recovery import RecoveryResolver
-from momlint.model.topology.resolution.requirements import (
+from momlint.model.topology.resolution.routing import (
+    apply_product,
+    resolve_product,
+    resolve_protocol,
+    resolve_reaction,
+    resolve_takeover,
+)
+from momlint.model.topology.resolution.scenarios import Scenarios
+from momlint.model.topology.resolution.specs import (
     reject_idle_takeover,
     report_idle_restarts,
     report_unchecked_requirements,
     resolve_specs,
 )
-from momlint.model.topology.resolution.routing import resolve_protocol, resolve_reaction, resolve_takeover
-from momlint.model.topology.resolution.scenarios import Scenarios
 from momlint.model.topology.resolution.tolerate import reject_unchecked_forms, resolve_tolerate
-from momlint.model.topology.resolution.topics import TopicResolver
-from momlint.model.topology.resolution.unknown import UnknownNames
+from momlint.model.topology.resolution.topics import TopicResolver, routes_by_latency, with_latencies_as_costs
+from momlint.model.topology.resolution.unknown_names import UnknownNames
+from momlint.model.topology.resolution.unused_keys import reject_bridged_fields, reject_routed_fields, report_idle_keys
 from momlint.model.topology.resolved import Topic, Topology
 from momlint.model.topology.short_forms.origins import Origins
 from momlint.model.topology.validation.validate import WITHOUT_BROKERS, ValidatedDocument
@@ -55,7 +56,7 @@ from momlint.source.node_names import NO_NAMES, NodeNames
 if TYPE_CHECKING:
     from momlint.model.topology.configuration import DesignedNetwork, LinkDesign
     from momlint.model.topology.design import Design
-    from momlint.model.topology.resolution.kind_lowering import KindLowering, Locate
+    from momlint.model.topology.resolution.link_kinds import KindLowering, Locate
     from momlint.model.topology.resolved_tables import TableRow
 
 
@@ -200,7 +201,7 @@ class Resolver:
         elif not context.is_routing_unread():
             reject_bridged_fields(context, has_routers=has_routers)
             if may_overlap or any(_may_be_invalid(key, syntax) for key in filters):
-                from momlint.model.topology.resolution.wildcards import resolve_wildcard_subscribers
+                from momlint.model.topology.resolution.overlaps import resolve_wildcard_subscribers
 
                 resolve_wildcard_subscribers(context, topology)
         report_idle_keys(context, is_bridged=protocol == "relay", has_routers=has_routers)
@@ -268,8 +269,7 @@ class Resolver:
         if self._linking is None:
             self._context.incomplete.add("links")
             return None
-        from momlint.model.topology.resolution.kind_lowering import KindLowering
-        from momlint.model.topology.resolution.kinds import KindCheck
+        from momlint.model.topology.resolution.link_kinds import KindCheck, KindLowering
 
         check = KindCheck(self._context, self._completing, products)
         return KindLowering(self._context, brokers, links, check, *self._linking)

@@ -5,8 +5,7 @@ from typing import Annotated, Literal
 
 from pydantic import BeforeValidator, Field
 
-from momlint.model.topology.sections.forms import LARGEST_NUMBER, read_float
-from momlint.model.topology.sections.kinds import Flag, Id, Model, Takes
+from momlint.model.topology.sections.field_types import LARGEST_NUMBER, Flag, Id, Model, Takes, read_float
 
 Milliseconds = Annotated[
     float,

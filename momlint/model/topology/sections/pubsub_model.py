@@ -5,8 +5,18 @@ from typing import Annotated, Literal
 
 from pydantic import BeforeValidator, Discriminator, Field, Tag, WithJsonSchema
 
-from momlint.model.topology.sections.forms import LARGEST_COUNT, one_or_list_form, read_clients, read_count
-from momlint.model.topology.sections.kinds import Flag, Formula, Id, Model, Takes, Text
+from momlint.model.topology.sections.field_types import (
+    LARGEST_COUNT,
+    Flag,
+    Formula,
+    Id,
+    Model,
+    Takes,
+    Text,
+    one_or_list_form,
+    read_clients,
+    read_count,
+)
 
 States = Annotated[
     Annotated[Id, Tag("\0one")]

@@ -5,8 +5,16 @@ from typing import Annotated, Literal
 
 from pydantic import BeforeValidator, Field
 
-from momlint.model.topology.sections.forms import LARGEST_NUMBER, read_count, read_float
-from momlint.model.topology.sections.kinds import Count, Flag, Id, Model, Takes
+from momlint.model.topology.sections.field_types import (
+    LARGEST_NUMBER,
+    Count,
+    Flag,
+    Id,
+    Model,
+    Takes,
+    read_count,
+    read_float,
+)
 
 Duration = Annotated[
     float,

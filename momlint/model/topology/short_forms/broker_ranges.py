@@ -14,10 +14,9 @@ from typing import TYPE_CHECKING
 from momlint.base.name_patterns import VARIABLE, Bindings
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place, RelatedDraft
-from momlint.model.topology.declared_values import DeclaredValues
 from momlint.model.topology.rows import USED_BY_ENTRY, Row
 from momlint.model.topology.sections.selector_text import has_selector_syntax
-from momlint.model.topology.selectors import BrokerIndex
+from momlint.model.topology.selectors import BrokerIndex, DeclaredValues
 from momlint.model.topology.short_forms.exceptions import idle_exception
 from momlint.model.topology.short_forms.expansion import has_empty_value, substituted, variables_in
 from momlint.model.topology.short_forms.origins import Origins

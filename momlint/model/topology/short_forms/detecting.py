@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Any
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place
-from momlint.model.topology.sections.failures_model import selects_among
-from momlint.model.topology.sections.forms import is_table
+from momlint.model.topology.sections.failures import selects_among
+from momlint.model.topology.sections.field_types import is_table
 from momlint.model.topology.sections.selector_text import has_selector_syntax
 from momlint.model.topology.spellings import SCENARIO_KEYS
 from momlint.model.topology.takeover import ROLES, target_names

@@ -9,7 +9,7 @@ from pydantic import BaseModel
 from momlint.base.phrasing import phrase
 from momlint.base.spelling import nearest
 from momlint.findings import Draft, Place
-from momlint.model.topology.label_slips import SlipIndex
+from momlint.model.topology.label_typos import SlipIndex
 from momlint.model.topology.sections.selector_text import ATTRIBUTE, CompoundSelector, LinksBetween, SelectorList
 from momlint.model.topology.selectors import BrokerIndex
 from momlint.model.topology.short_forms.empty_entries import empty_requirement

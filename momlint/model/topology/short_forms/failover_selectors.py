@@ -12,16 +12,16 @@ from typing import TYPE_CHECKING
 from momlint.base.name_patterns import Bindings
 from momlint.base.phrasing import phrase
 from momlint.findings import Place
-from momlint.model.topology.sections.failures_model import selects_among, tolerated_cases
+from momlint.model.topology.sections.failures import selects_among, tolerated_cases
 from momlint.model.topology.short_forms.empty_entries import empty_requirement
 from momlint.model.topology.short_forms.expansion import Expansion, variables_in
-from momlint.model.topology.short_forms.row_order import refuse_unordered_targets
+from momlint.model.topology.short_forms.row_selectors import refuse_unordered_targets
 from momlint.model.topology.short_forms.variables import Side, check_variables
 from momlint.model.topology.takeover import ROLES, target_names
 from momlint.model.topology.validation.validate import Path, changed
 
 if TYPE_CHECKING:
-    from momlint.model.topology.sections.failures_model import TakeoverEntry, Tolerated, ToleratedWord, TolerateEntry
+    from momlint.model.topology.sections.failures import TakeoverEntry, Tolerated, ToleratedWord, TolerateEntry
 
 _TAKEOVER = ("failures", "takeover")
 

@@ -40,7 +40,7 @@ def _written(documents: Sequence[ValidatedDocument], key: str) -> tuple[int | No
 
 
 def _add_guard(documents: list[ValidatedDocument], product_document: int, forwarding: Forwarding) -> None:
-    from momlint.model.topology.sections.link_model import GuardEntry
+    from momlint.model.topology.sections.links import GuardEntry
 
     number, written = _written(documents, "guard")
     settings = {**forwarding.guard, "hops": forwarding.default_hops}

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place
-from momlint.model.topology.sections.forms import RANGE
+from momlint.model.topology.sections.field_types import RANGE
 from momlint.source import MappingNode, ScalarNode, SequenceNode
 from momlint.source.tables import Cell
 

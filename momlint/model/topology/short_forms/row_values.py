@@ -8,13 +8,35 @@ brokers, links and topics then replace the variables in its strings, so that a c
 ``1,234`` and ``1.234`` could each mean a thousand or a little over one. momlint reads such a cell as a decimal if the
 other cells that fill numbers use the same decimal mark. If they use none, it accepts ``1.234`` in a comma-separated
 file, and ``1,234`` in a semicolon-separated one. Otherwise the cell is an error.
+
+Finds the column of each variable in an entry with a table.
+
+A variable without a column would act like ``*`` in a selector. So a renamed column must be an error, or
+``"hub-{hub}"`` would link each shop to every hub.
+
+A selector may use a variable that is not a column in two cases. In these examples, only ``p`` is a column:
+
+- Both ends use the variable, as in ``between: ["line-{p}-{n}", "gateway-{p}-{n}"]``.
+- The selector also uses a column, as ``"line-{p}-{n}"`` does, and another text of the entry uses ``{n}``, such as a
+  filter.
+
+Checks the ``where`` and ``group_by`` of entries, and reports the rows that they lose by mistake.
+
+    standard: {for_each: topics.csv, where: {level: std}, …}
+    gold: {for_each: topics.csv, where: {level: gold}, …}
+
+A row with the level ``Gold`` would silently lose its requirement, so it gets MOM113. A row with ``bronze`` may be left
+out on purpose, so the verdict only counts it (see `row_accounts`). A row without a level gets MOM113 too, because
+nobody has chosen to leave it out. With only one selected value, as in ``where: {audited: "yes"}``, an empty cell is
+the usual way to say no.
 """
 
 from __future__ import annotations
 
 import math
+import re
 from collections import Counter
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from functools import cached_property
 from itertools import chain, product
 from operator import itemgetter
@@ -22,39 +44,32 @@ from typing import Any, NamedTuple
 
 from pydantic import ValidationError
 
-from momlint.base.phrasing import phrase
-from momlint.base.spelling import is_near
-from momlint.findings import Draft, RelatedDraft
+from momlint.base.phrasing import listed, phrase
+from momlint.base.spelling import differ_in_number, is_near, is_slip, nearest
+from momlint.findings import Draft, Place, RelatedDraft
 from momlint.model.topology.rows import (
     ERROR_VALUE_HELP,
     LABEL_KEYS,
     MAX_ALIKE,
     USED_BY_ENTRY,
+    Condition,
     Row,
     RowEntry,
     Use,
     for_all_places,
 )
 from momlint.model.topology.sections.selector_text import items_of
+from momlint.model.topology.short_forms.cells import Difference, described, difference, loose_forms
 from momlint.model.topology.short_forms.expansion import MAX_ENTRIES, MAX_NAMED_ENTRIES, has_empty_value
 from momlint.model.topology.short_forms.ranges import count_of, values_of
 from momlint.model.topology.short_forms.row_accounts import REJECTED, EntryRows, RowAccount
-from momlint.model.topology.short_forms.row_columns import ColumnFinder
-from momlint.model.topology.short_forms.row_conditions import (
-    filters_without_link,
-    hidden_by_error_values,
-    missed_rows,
-    selects,
-    topics_with_empty_cells,
-    ungrouped_use,
-    without_rows,
-)
 from momlint.model.topology.short_forms.row_tables import WrittenEntry
-from momlint.model.topology.validation.slots import slot
+from momlint.model.topology.validation.unknown_keys import slot
 from momlint.model.topology.validation.validate import changed
-from momlint.source.csv_table import MAYBE_THOUSANDS
+from momlint.source.csv_table import MAYBE_THOUSANDS, CsvTable
+from momlint.source.csv_text import column_key
 from momlint.source.doubtful_rows import is_error_value
-from momlint.source.tables import Cell, MappingTable, Table
+from momlint.source.tables import Cell, FileTable, MappingTable, Table
 
 #: The most brokers that the ``for_each`` entries of one topology may declare.
 MAX_BROKERS = 100_000
@@ -66,6 +81,12 @@ _WAIVERS = frozenset({"duplicates"})
 #: An empty cell omits ``arrives_as`` and ``placement``, or its item of the other keys.
 _OPTIONAL = frozenset({"arrives_as", "placement", "never", "never_others"})
 _MAX_SHOWN_CHARACTERS = 40
+
+#: The keys whose selectors can bind a variable.
+_BINDING_KEYS = frozenset({"between", "from", "to", "publishers", "subscribers", "never", "never_others"})
+_MAX_LISTED_COLUMNS = 12
+
+_SEPARATOR = re.compile(r"[,;|\s]+")
 
 
 class _Mistake(NamedTuple):
@@ -349,3 +370,312 @@ def _without_labels(model: Any, keys: Collection[str], values: Mapping[str, str]
             setattr(model, key, type(model).model_fields[key].default)
             model.model_fields_set.discard(key)
     return model
+
+
+class ColumnFinder:
+    """Matches variables with columns, and reports a mistake in a header once for all entries."""
+
+    def __init__(self) -> None:
+        self._reported: set[tuple[Table, str]] = set()
+        self._without_header: set[Table] = set()
+
+    def bind(self, entry: WrittenEntry, table: Table) -> RowEntry | None:
+        """Bind the variables of an entry to columns, in the order of the table. Report a mistake, and return None."""
+        has_rows = not isinstance(entry.model.for_each, dict)
+        columns: dict[str, int] = {}
+        for use in (*entry.uses, *entry.grouping, *entry.testing):
+            found = table.columns_named(use.variable)
+            if len(found) > 1:
+                self._report_once(
+                    entry, table, use, phrase("column-twice", name=use.variable), "rename one of the columns"
+                )
+                return None
+            if found:
+                columns[use.variable] = found[0]
+        named = [use for use in (*entry.grouping, *entry.testing) if use.variable not in columns]
+        where = []
+        for name, values in (entry.model.where or {}).items():
+            if name in columns:
+                where.append(Condition(name, columns[name], frozenset([values] if isinstance(values, str) else values)))
+        # A column that only `where` tests is not a variable.
+        variables = {use.variable for use in (*entry.uses, *entry.grouping)}
+        columns = {name: column for name, column in columns.items() if name in variables}
+        missing = [use for use in entry.uses if use.variable not in columns and _needs_column(entry, use, columns)]
+        if entry.place.section == "brokers" and not has_rows:
+            if mistake := _mistake_in_name(entry, table):
+                entry.checked.drafts.append(mistake)
+                return None
+            missing = [use for use in missing if _is_typed(entry, use)]
+        if missing or named:
+            self._report_missing(entry, table, (missing or named)[0])
+            if not columns:
+                self._without_header.add(table)
+            return None
+        if not columns:
+            help_ = "write the name of a column in braces, or remove `for_each`"
+            entry.checked.drafts.append(Draft("MOM102", entry.place_of("for_each"), phrase("no-column-used"), help_))
+            return None
+        ordered = {variable: columns[variable] for variable in sorted(columns, key=columns.__getitem__)}
+        return RowEntry(
+            entry.place, table, ordered, entry.uses, has_rows, where, [use.variable for use in entry.grouping]
+        )
+
+    def _report_missing(self, entry: WrittenEntry, table: Table, use: Use) -> None:
+        headings = [*table.headings, *table.unused_headings]
+        names = [name if isinstance(table, MappingTable) else column_key(name) for name in headings if name]
+        help_ = f"the columns are {listed(names, _MAX_LISTED_COLUMNS)}" if names else "start the file with a header"
+        is_header_unknown = isinstance(table, CsvTable) and not table.has_header
+        if names and is_header_unknown:
+            # The first line may be a row, so its cells stay private unless they are almost the variable.
+            names = [name for name in names if is_near(use.variable, name, 1)]
+            help_ = f"add a header with the column `{use.variable}`"
+        if near := nearest(use.variable, names):
+            help_ = f"did you mean `{{{near}}}`?" if use in entry.uses else f"did you mean `{near}`?"
+        elif isinstance(table, CsvTable) and not any(table.columns_named(other.variable) for other in entry.uses):
+            help_ += "; the header must be the first line with several filled cells"
+        elif use.path and use.path[0] in _BINDING_KEYS:
+            help_ += f"; add the column `{use.variable}`, or write `*` to select any text"
+        self._report_once(entry, table, use, phrase("no-such-column", name=use.variable), help_)
+
+    def _report_once(self, entry: WrittenEntry, table: Table, use: Use, message: str, help_: str) -> None:
+        if (table, use.variable) in self._reported or table in self._without_header:
+            return
+        self._reported.add((table, use.variable))
+        related = []
+        if isinstance(table, CsvTable | MappingTable):
+            header = entry.place._replace(setting=(table.file, table.header_span()))
+            related.append(RelatedDraft(header, "this row names the columns"))
+        place = entry.place_of(*use.path)
+        if use in entry.testing:
+            place = place.key
+        entry.checked.drafts.append(Draft("MOM102", place, message, help_, related=related))
+
+
+def _is_typed(entry: WrittenEntry, use: Use) -> bool:
+    return any(typed.name == use.variable for typed in entry.checked.typed_variables.get(entry.place.path, ()))
+
+
+def _needs_column(entry: WrittenEntry, use: Use, columns: Collection[str]) -> bool:
+    """Return false for a variable that pairs two selectors, or that a selector with a column passes to a text."""
+    if _is_typed(entry, use):
+        return True
+    paths = {other.path for other in entry.uses if other.variable == use.variable and "alternatives" not in other.path}
+    selectors = {path for path in paths if path and path[0] in _BINDING_KEYS}
+    sides = {path[:2] if path[0] == "between" else path[:1] for path in selectors}
+    is_beside_column = any(other.path in selectors and other.variable in columns for other in entry.uses)
+    return not (len(sides) > 1 or (is_beside_column and paths > selectors))
+
+
+def _mistake_in_name(entry: WrittenEntry, table: Table) -> Draft | None:
+    """Check that a broker's name has exactly the variables of its one mapping."""
+    in_name = [use.variable for use in entry.uses if not use.path]
+    for name in table.headings:
+        if name not in in_name:
+            message = phrase("variable-not-in-name", name=name, key=entry.place.path[-1])
+            help_ = f"add `{{{name}}}` to the name, or remove the variable"
+            return Draft("MOM102", entry.place_of("for_each", name).key, message, help_)
+    for name in in_name:
+        if name not in table.headings:
+            help_ = f"add `{name}` to `for_each`, with a list or a range"
+            return Draft("MOM102", entry.place.key, phrase("variable-without-values", name=name), help_)
+    return None
+
+
+def selects(conditions: Sequence[Condition], row: Sequence[Cell]) -> bool:
+    """Return whether a row meets all conditions. A list or a range needs one accepted value."""
+    return all(any(map(condition.accepts, values_of(row[condition.column]))) for condition in conditions)
+
+
+def ungrouped_use(written: WrittenEntry, entry: RowEntry) -> Draft | None:
+    """Return the error for a column outside ``group_by`` that a link uses outside ``topics``."""
+    if not entry.group_by:
+        return None
+    for use in entry.uses:
+        if use.variable in entry.columns and use.variable not in entry.group_by and use.path[0] != "topics":
+            message = phrase("column-not-grouped", name=use.variable, key=use.path[0])
+            return Draft("MOM102", written.place_of(*use.path), message, f"add `{use.variable}` to `group_by`")
+    return None
+
+
+def without_rows(written: WrittenEntry, entry: RowEntry) -> Draft:
+    """Return the error for a ``where`` that selects no row."""
+    help_ = "correct the values, or remove the entry"
+    for condition in entry.where:
+        cells = dict.fromkeys(row[condition.column] for row in entry.table.rows)
+        texts = [cell for cell in cells if isinstance(cell, str) and cell]
+        if not any(map(condition.accepts, texts)) and (meant := nearest(min(condition.values), texts)):
+            help_ = f"did you mean `{meant}`?"
+    return Draft("MOM102", written.place_of("where"), phrase("where-without-rows"), help_)
+
+
+def hidden_by_error_values(entries: Sequence[tuple[WrittenEntry, RowEntry]]) -> Iterator[tuple[WrittenEntry, Draft]]:
+    """Yield an error for each column in which a value such as ``#N/A`` leaves open whether ``where`` selects a row."""
+    by_table = _by_table([entry for _, entry in entries])
+    reported: set[tuple[Table, int]] = set()
+    for written, entry in entries:
+        table = entry.table
+        if not isinstance(table, FileTable):
+            continue
+        for condition in entry.where:
+            column = condition.column
+            named = [other for user in by_table[table] for other in user.where if other.column == column]
+            cells = set(filter(is_error_value, {str(row[column]) for row in table.rows}))
+            cells = {cell for cell in cells if not any(other.accepts(cell) for other in named)}
+            if not cells or (table, column) in reported:
+                continue
+            numbers = []
+            for number, row in enumerate(table.rows):
+                known = [other for other in entry.where if not is_error_value(str(row[other.column]))]
+                if row[column] in cells and selects(known, row):
+                    numbers.append(number)
+            if numbers:
+                reported.add((table, column))
+                place = written.place_of("where", condition.name)
+                message = phrase("error-value", name=condition.name, cell=table.rows[numbers[0]][column])
+                location = place._replace(setting=table.locate(numbers[0], column))
+                related = [RelatedDraft(place, "this condition tests the cell")]
+                message = for_all_places(message, len(numbers))
+                yield written, Draft("MOM102", location, message, ERROR_VALUE_HELP, related=related)
+
+
+def filters_without_link(account: RowAccount) -> Iterator[tuple[RowEntry, Draft]]:
+    """Yield a warning for each entry with rows that name a filter, but that no entry uses because an end is empty.
+
+    A sheet with merged cells, and a pivot table, save the ends only in the first row of each link.
+    """
+    table = account.table
+    if not any(user.passed for user in account.users):
+        return
+    settled = {number for user in account.users for number in user.rows_like(user.made | user.faulty)}
+    for user in account.users:
+        entry = user.entry
+        uses = [use for use in entry.uses if use.variable in entry.columns and use.path]
+        ends = [use for use in uses if use.path[0] in ("from", "to", "between")]
+        filters = {use.variable for use in uses if use.is_in_topic(entry.place)} - {use.variable for use in ends}
+        numbers = []
+        for number in sorted(user.rows_like(user.passed) - settled):
+            if any(table.rows[number][entry.columns[variable]] for variable in filters):
+                numbers.append(number)
+        if not numbers:
+            continue
+        settled.update(numbers)
+        end = next((use for use in ends if not table.rows[numbers[0]][entry.columns[use.variable]]), ends[0])
+        place = Place(entry.place.document, (*entry.place.path, *end.path), "value")
+        location = place._replace(setting=table.locate(numbers[0], entry.columns[end.variable]))
+        message = for_all_places(phrase("filter-without-link", name=end.variable), len(numbers))
+        help_ = "fill in the cell, or remove the row; a sheet saves a merged cell only in its first row"
+        yield entry, Draft("MOM113", location, message, help_, related=[RelatedDraft(place, USED_BY_ENTRY)])
+
+
+def topics_with_empty_cells(account: RowAccount) -> Iterator[tuple[RowEntry, Draft]]:
+    """Yield a warning for each column with several selected values whose empty cells leave some topics unchecked."""
+    table, entries = account.table, account.topic_entries
+    conditions = [(entry, condition) for entry in entries for condition in entry.where]
+    values: dict[int, set[str]] = {}
+    for _, condition in conditions:
+        values.setdefault(condition.column, set()).update(condition.values)
+    columns = {column for column, own in values.items() if len(own) > 1 and "" not in own}
+    unselected = account.unselected_rows() if columns else []
+    for entry, condition in conditions:
+        if condition.column not in columns:
+            continue
+        numbers = []
+        for number in unselected:
+            row = table.rows[number]
+            stated = [other for other in entry.where if row[other.column] or other.column not in columns]
+            if not row[condition.column] and selects(stated, row):
+                numbers.append(number)
+        if numbers:
+            unselected = sorted({*unselected} - {*numbers})
+            place = Place(entry.place.document, (*entry.place.path, "where", condition.name), "value")
+            location = place._replace(setting=table.locate(numbers[0], condition.column))
+            message = for_all_places(phrase("where-misses-empty-cell", name=condition.name), len(numbers))
+            help_ = (
+                f"write the row's `{condition.name}`, such as `{min(condition.values)}`; "
+                "to leave the row out, write a value that no entry selects"
+            )
+            related = [RelatedDraft(place, "this condition misses the row")]
+            yield entry, Draft("MOM113", location, message, help_, related=related)
+
+
+class MissedRows(NamedTuple):
+    """The `warning` about some rows that an entry misses, and their `cells` that would have been parts of topics."""
+
+    written: WrittenEntry
+    warning: Draft
+    cells: set[str]
+
+
+def missed_rows(entries: Sequence[tuple[WrittenEntry, RowEntry]]) -> Iterator[MissedRows]:
+    """Yield the rows of each value that misses a ``where`` only by a slip. No ``where`` names that value."""
+    by_table = _by_table([entry for _, entry in entries])
+    reported: set[tuple[Table, int, str]] = set()
+    for written, entry in entries:
+        for condition in entry.where:
+            column, table = condition.column, entry.table
+            on_column = [other for user in by_table[table] for other in user.where if other.column == column]
+            others = [other for other in entry.where if other is not condition]
+            for cell, numbers in _rows_by_value(table, column).items():
+                if (table, column, cell) in reported or any(other.accepts(cell) for other in on_column):
+                    continue
+                why = _slip(cell, condition.values)
+                if why is None:
+                    continue
+                missed = []
+                for number in numbers:
+                    row = table.rows[number]
+                    if all(selects([other], row) or _slip(str(row[other.column]), other.values) for other in others):
+                        missed.append(number)
+                if not missed:
+                    continue
+                reported.add((table, column, cell))
+                place = written.place_of("where", condition.name)
+                message = phrase("where-misses-cell", name=condition.name, cell=cell, why=why)
+                help_ = f"correct the cell; if `{cell}` is right, name it in the `where` of some entry"
+                location = place._replace(setting=table.locate(missed[0], column))
+                related = [RelatedDraft(place, "this condition misses the row")]
+                warning = Draft("MOM113", location, for_all_places(message, len(missed)), help_, related=related)
+                yield MissedRows(written, warning, _topic_cells(entry, missed))
+
+
+def _topic_cells(entry: RowEntry, numbers: Sequence[int]) -> set[str]:
+    cells: set[str] = set()
+    for use in entry.uses:
+        if use.variable in entry.columns and use.is_in_topic(entry.place):
+            for number in numbers:
+                cells.update(values_of(entry.table.rows[number][entry.columns[use.variable]]))
+    return cells
+
+
+def _by_table(entries: Sequence[RowEntry]) -> dict[Table, list[RowEntry]]:
+    by_table: dict[Table, list[RowEntry]] = {}
+    for entry in entries:
+        by_table.setdefault(entry.table, []).append(entry)
+    return by_table
+
+
+def _rows_by_value(table: Table, column: int) -> dict[str, list[int]]:
+    numbers: dict[str, list[int]] = {}
+    for number, row in enumerate(table.rows):
+        for value in values_of(row[column]):
+            numbers.setdefault(value, []).append(number)
+    return numbers
+
+
+def _slip(cell: str, values: Collection[str]) -> str | None:
+    """Return a clause that says how a cell almost has one of some values, or None if it is another value."""
+    for value in sorted(values):
+        if not loose_forms(cell).isdisjoint(loose_forms(value)):
+            return described(difference(cell, value), value)
+        if value in _SEPARATOR.split(cell) and value:
+            return described(Difference.LIST, value)
+        if is_slip(cell, value) or _is_short_slip(cell, value):
+            return described(Difference.TYPO, value)
+    return None
+
+
+def _is_short_slip(cell: str, value: str) -> bool:
+    """Return whether a cell swaps, drops or adds a letter, as ``sdt`` does for ``std``. ``cold`` is not ``gold``."""
+    if len(value) < 3 or differ_in_number(cell, value) or not is_near(cell, value, 1):
+        return False
+    return len(cell) != len(value) or sorted(cell) == sorted(value)

@@ -6,19 +6,17 @@ from collections.abc import Collection, Sequence
 from typing import NamedTuple
 
 from momlint.base.name_patterns import Bindings
-from momlint.model.topology.declared_values import DeclaredValues
-from momlint.model.topology.selectors import Attributes, BrokerIndex
+from momlint.model.topology.selectors import Attributes, BrokerIndex, DeclaredValues
 from momlint.model.topology.short_forms.broker_lists import first_free_link
+from momlint.model.topology.short_forms.cell_typos import report_missed_rows
 from momlint.model.topology.short_forms.exceptions import report_idle_exceptions
 from momlint.model.topology.short_forms.expansion import Expansion
 from momlint.model.topology.short_forms.failover_selectors import expand_among, expand_takeover, expand_unprotected
-from momlint.model.topology.short_forms.fleets import FleetExpander
-from momlint.model.topology.short_forms.link_overrides import apply_overrides
-from momlint.model.topology.short_forms.link_selectors import expand_links
+from momlint.model.topology.short_forms.link_selectors import apply_overrides, expand_links
 from momlint.model.topology.short_forms.list_selectors import expand_failure_lists, expand_neighbours
 from momlint.model.topology.short_forms.origins import Origins
-from momlint.model.topology.short_forms.row_misses import report_missed_rows
-from momlint.model.topology.short_forms.row_references import WrongColumns
+from momlint.model.topology.short_forms.topic_selectors import FleetExpander
+from momlint.model.topology.short_forms.unknown_cells import WrongColumns
 from momlint.model.topology.validation.validate import ValidatedDocument
 from momlint.model.topology.written_members import sites_of
 from momlint.source import Document

@@ -10,7 +10,7 @@ from typing import TypeGuard
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place, RelatedDraft
-from momlint.model.topology.sections.forms import SELECTOR_KEYS
+from momlint.model.topology.sections.field_types import SELECTOR_KEYS
 from momlint.model.topology.short_forms.origins import Origins
 from momlint.model.topology.spellings import SCENARIO_KEYS
 from momlint.model.topology.validation.quick import is_null

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from momlint.model.topology.validation.slots import known_fields
+from momlint.model.topology.validation.unknown_keys import known_fields
 
 #: Section → key → a valid value. The empty section is the top level.
 EXAMPLES: Final[dict[str, dict[str, str]]] = {

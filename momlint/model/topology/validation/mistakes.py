@@ -1,30 +1,45 @@
-"""Converts pydantic validation errors into findings with source locations.
+"""Sets aside each value such as ``latency_ms: "{ms}"``, which can be validated only with a row of its entry.
+
+Converts pydantic validation errors into findings with source locations.
 
 This module is imported only when validation fails.
+
+Rewrites a value that has the wrong shape, such as a list of topics, in the shape that the format expects.
+
+Advises on a ``routing.product``, a link's ``kind`` or a ``tolerate`` that is a real word, but not one of momlint.
+
+Words the help for a single value where a list belongs. It puts the value in a list only if that can be right.
 """
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Iterable, Sequence
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias, TypeGuard
 
+from pydantic import ValidationError
+
+from momlint.base.name_patterns import VARIABLE
 from momlint.base.phrasing import Phrase, counted, fields_of, listed, phrase, reworded
+from momlint.base.spelling import nearest
 from momlint.findings import Draft, Place, RelatedDraft
-from momlint.model.topology.sections.forms import LARGEST_COUNT, MAX_DIGITS
-from momlint.model.topology.validation.corrected import corrected, is_unquoted_variable
+from momlint.model.facts.forwarding import FORWARDING
+from momlint.model.topology.model import TopologyFile
+from momlint.model.topology.sections.field_types import LARGEST_COUNT, MAX_DIGITS, is_table
 from momlint.model.topology.validation.examples import value_help
 from momlint.model.topology.validation.guessed_keys import MeantKey
 from momlint.model.topology.validation.nearest import did_you_mean
-from momlint.model.topology.validation.other_words import advice_for_word
 from momlint.model.topology.validation.quick import NULL_KEY, NULL_SEGMENT, is_null, shape
-from momlint.model.topology.validation.single_items import means_nothing
-from momlint.model.topology.validation.slots import home_of, known_fields, slot
-from momlint.model.topology.validation.unknown_keys import UnknownKey, meant_key
+from momlint.model.topology.validation.unknown_keys import UnknownKey, home_of, known_fields, meant_key, slot
 from momlint.source import MappingEntry, MappingNode, Node, ScalarNode, SequenceNode
 
 if TYPE_CHECKING:
     from pydantic_core import ErrorDetails
+
+
+#: The errors of a text in the place of a number, a boolean, a keyword or an amount with a unit.
+_NOT_TEXT = ("momlint_number", "momlint_flag", "momlint_amount", "literal_error")
 
 Path: TypeAlias = tuple[str | int, ...]
 
@@ -50,6 +65,95 @@ _NUMBERS = {
     "momlint_tiny": (phrase("number-too-small"), "use another unit"),
     "finite_number": (phrase("number-not-finite"), ""),
 }
+
+#: The sections that map names to attributes.
+_NAMED: Final = ("brokers", "topics", "sites", "clients")
+#: The most entries, and the deepest nesting, that a correction shows.
+_MAX_ENTRIES: Final = 5
+_MAX_DEPTH: Final = 4
+_SCALAR_ERRORS: Final = ("string_type", "momlint_number", "momlint_flag")
+_PLAIN: Final = re.compile(r"\w[\w./+#-]*")
+#: A two-way link as text: `a <-> b`, `a--b`, `a - b`, `a, b` or `a b`. The groups are the two brokers.
+_TWO_WAY: Final = re.compile(r"(\S+?)(?:\s*(?:<->|--)\s*|\s+-\s+|\s*,\s*|\s+)([^\s>]\S*)")
+#: A one-way link as text: `a -> b` or `a-->b`. The groups are the source and the target.
+_ONE_WAY: Final = re.compile(r"(\S+?)\s*(?<!<)-?->\s*(\S+)")
+
+#: The ``routing`` section to write for other products. The values are those of their configuration files' defaults.
+ROUTING_OF_OTHERS: Final = {
+    "{product: kafka}": "mirrormaker mirrormaker2 mm2 redpanda confluent msk strimzi",
+    "{product: qpid}": "skupper qdrouterd",
+    "{protocol: relay, syntax: jms, guard: {visited: broker, once: true, hops: 1}}": "activemq",
+    "{protocol: relay, syntax: amqp, guard: {split_horizon: connection}}": "artemis",
+    "{protocol: relay, syntax: mqtt}": "emqx hivemq nanomq rsmb vernemq mqtt",
+}
+#: What else to write for a product whose kinds of link differ in their loop prevention.
+_LINK_ADVICE: Final = {
+    "artemis": ", which describes AMQP federation; also give `unguarded: true` to each core bridge, AMQP sender and "
+    "AMQP receiver, and `max_hops: 1` to each link of core federation",
+}
+_ANY_PRODUCT: Final = (
+    "for another product, write `routing: {protocol: relay, syntax: mqtt}` with its own `syntax` and `guard` if its "
+    "brokers bridge, or `routing: {protocol: shortest-path}` if they compute routes"
+)
+_DUPLICATES: Final = "write `allow` if the subscribers accept several copies; without the key, each must get one"
+_KIND_ADVICE: Final = {
+    "write `route`, which joins the servers of a NATS cluster": "cluster mesh",
+    "write `gateway`, which joins the clusters of a NATS supercluster": "supercluster",
+    "write `leaf`, and name the leaf node first": "leafnode leafnodes remote",
+    "write `leaf` or `gateway`, and `durable: true`, which stands for a JetStream source; the key `placement` of a "
+    "topic names the cluster of its stream": "source sources sourcing jetstream jetstreamsource streamsource stream",
+    "remove `kind`: with `product: kafka`, a link is a flow that adds the name of its source": "default mirror mm2 "
+    "mirrormaker prefix defaultreplicationpolicy",
+    "remove `kind`: with `product: mosquitto`, a link is a bridge": "bridge mqtt",
+    "write `identity`": "identityreplicationpolicy",
+    "write `federation`, from the upstream to the downstream": "upstream downstream federated federate",
+    "write `shovel`, from the source to the destination": "dynamicshovel staticshovel",
+}
+#: The advice for a word of ``tolerate``, without a leading ``single``, ``one`` or ``any`` and a final s.
+_TOLERATE_ADVICE: Final = {
+    "write `{zones: 1}`; in a design, also give the brokers a `zone`": "zone az availabilityzone rack",
+    "write `{sites: 1}`, and give the brokers a `site`": "site region datacenter datacentre dc",
+    "write `{clusters: 1}`": "cluster",
+    "write `single-broker`, which also counts a broker of a cluster": "node member server broker",
+}
+
+#: The words that answer "which?" without naming anything.
+_NOTHING: Final = frozenset({"false", "no", "off", "none"})
+_NO_NAMES: Final = _NOTHING | {"true", "yes", "on", "all", "any", "everyone"}
+
+
+class TypedVariable(NamedTuple):
+    """The variable `name` at `path`, and at pydantic's `location`.
+
+    `entry` is the plain data of its broker, link or topic. `parent` is the mapping in it that had the value.
+    """
+
+    name: str
+    path: Path
+    location: Path
+    entry: dict[Any, Any]
+    parent: dict[Any, Any]
+
+
+def set_aside(plain: dict[Any, Any], details: Sequence[ErrorDetails]) -> dict[Path, list[TypedVariable]]:
+    """Remove the typed variables among the errors from `plain`, and return them by the path of their entry."""
+    by_entry: dict[Path, list[TypedVariable]] = {}
+    for detail in details:
+        path, _ = route_of(plain, detail["loc"])
+        if detail["type"] not in _NOT_TEXT or len(path) < 3 or path[0] not in ("brokers", "links", "topics"):
+            continue
+        values: list[Any] = [plain]
+        for segment in path:
+            # The path of a null key is not in the data.
+            values.append(values[-1][segment] if isinstance(segment, int) else values[-1].get(segment, {}))
+        entry, parent, value = values[2], values[-2], values[-1]
+        variable = VARIABLE.fullmatch(value) if isinstance(value, str) else None
+        # A misspelt `for_each` has its own finding.
+        for_each = entry.get(nearest("for_each", list(map(str, entry))))
+        if variable and for_each is not None and (path[0] != "topics" or is_table(for_each)):
+            del parent[path[-1]]
+            by_entry.setdefault(path[:2], []).append(TypedVariable(variable[1], path, detail["loc"], entry, parent))
+    return by_entry
 
 
 def route_of(plain: Any, location: tuple[str | int, ...]) -> tuple[Path, bool]:
@@ -425,3 +529,163 @@ def _part_of(part: str, whole: str) -> str:
     """Name a part of an entry, and keep the entry's released wording."""
     text = f"{part} of {whole}"
     return reworded(text, f"{part} of {whole.recorded}") if isinstance(whole, Phrase) and whole.recorded else text
+
+
+def corrected(plain: dict[Any, Any], path: Sequence[str | int], node: Node, error_type: str) -> str | None:
+    """Return the YAML that the `node` at `path` of `plain` probably stands for, or None if that is not clear."""
+    match path:
+        case (str(section),) if section in _NAMED and isinstance(node, SequenceNode):
+            return _mapping(section, node)
+        case ("routing",) if isinstance(node, ScalarNode) and node.text in FORWARDING:
+            return f"routing: {{product: {node.text}}}"
+        case ("brokers", str(name)) if isinstance(node, SequenceNode):
+            return f"{_quoted(name)}: {{neighbours: {_flow(node)}}}"
+        case ("failures", "colours" | "colors" | "scenarios", _, int()) | ("groups", _, int()) if isinstance(
+            node, SequenceNode
+        ):
+            ends = [item.text for item in node.items if isinstance(item, ScalarNode)]
+            return _quoted("--".join(ends)) if len(ends) == len(node.items) == 2 else None
+        case _ if error_type in _SCALAR_ERRORS and is_unquoted_variable(node):
+            return f'"{{{node.entries[0].key.text}}}"'
+        case ("links", int()):
+            return _link(node)
+        case (_, *_, str(key)) if error_type == "list_type" and isinstance(node, ScalarNode) and not is_null(node):
+            items = items_of(plain, path, node)
+            return None if items is None else f"{_quoted(key)}: [{', '.join(map(_quoted, items))}]"
+    return None
+
+
+def is_unquoted_variable(node: Node) -> TypeGuard[MappingNode]:
+    """Return whether a mapping is written like a variable, as in ``site: {r}``."""
+    if not isinstance(node, MappingNode) or len(node.entries) != 1:
+        return False
+    name = node.entries[0].key.text
+    return name.isidentifier() and (node.end_line, node.end_column) == (
+        node.start_line,
+        node.start_column + len(name) + 2,
+    )
+
+
+def _mapping(section: str, node: SequenceNode) -> str | None:
+    entries = []
+    for item in node.items[:_MAX_ENTRIES]:
+        entry = _entry(item)
+        if entry is None:
+            return None
+        entries.append(entry)
+    if len(node.items) > _MAX_ENTRIES:
+        entries.append("…")
+    return f"{section}: {{{', '.join(entries)}}}"
+
+
+def _entry(item: Node) -> str | None:
+    """Rewrite ``a``, ``{id: a, …}``, ``{name: a, …}`` or ``{a: {…}}`` as an entry of a mapping."""
+    if isinstance(item, ScalarNode):
+        return None if is_null(item) else f"{_flow(item)}: {{}}"
+    if isinstance(item, SequenceNode):
+        return None
+    name = item.get("id") or item.get("name") or item.get("topic") or item.get("subject")
+    if name is not None and isinstance(name.value, ScalarNode):
+        others = (entry for entry in item.entries if entry.key.text != name.key.text)
+        attributes = ", ".join(f"{_flow(entry.key)}: {_flow(entry.value)}" for entry in others)
+        return f"{_flow(name.value)}: {{{attributes}}}"
+    if len(item.entries) != 1:
+        return None
+    key, value = item.entries[0].key, item.entries[0].value
+    if is_null(value):
+        return f"{_flow(key)}: {{}}"
+    return f"{_flow(key)}: {_flow(value)}" if isinstance(value, MappingNode) else None
+
+
+def _link(node: Node) -> str | None:
+    """Rewrite ``[a, b, {cost: 2}]``, ``[a b]``, ``a--b`` or ``a -> b`` as a link."""
+    if isinstance(node, SequenceNode):
+        match node.items:
+            case [ScalarNode() as text]:
+                return _link(text)
+            case [ScalarNode() as tail, ScalarNode() as head, MappingNode() as attributes]:
+                return f"{{between: [{_flow(tail)}, {_flow(head)}], {_flow(attributes).removeprefix('{')}"
+    if not isinstance(node, ScalarNode):
+        return None
+    if ends := _ONE_WAY.fullmatch(node.text):
+        return f"{{from: {_quoted(ends[1])}, to: {_quoted(ends[2])}}}"
+    if ends := _TWO_WAY.fullmatch(node.text):
+        return f"{{between: [{_quoted(ends[1])}, {_quoted(ends[2])}]}}"
+    return None
+
+
+def _flow(node: Node, depth: int = 0) -> str:
+    """Format a node in flow style, with an ellipsis for what is too long or too deep."""
+    if isinstance(node, ScalarNode):
+        return "null" if is_null(node) else _quoted(node.text)
+    if depth >= _MAX_DEPTH:
+        return "…"
+    if isinstance(node, SequenceNode):
+        items = [_flow(item, depth + 1) for item in node.items[:_MAX_ENTRIES]]
+        return f"[{_joined(items, len(node.items))}]"
+    items = [f"{_flow(entry.key)}: {_flow(entry.value, depth + 1)}" for entry in node.entries[:_MAX_ENTRIES]]
+    return f"{{{_joined(items, len(node.entries))}}}"
+
+
+def _joined(items: Sequence[str], total: int) -> str:
+    return ", ".join([*items, "…"] if total > len(items) else items)
+
+
+def _quoted(text: str) -> str:
+    text = text.strip()
+    return text if _PLAIN.fullmatch(text) else json.dumps(text, ensure_ascii=False)
+
+
+def advice_for_word(path: tuple[str | int, ...], word: str, *, is_misspelt: bool) -> str | None:
+    """Return the help for an invalid keyword at `path`, or None if the usual one applies."""
+    plain = "".join(letter for letter in word.lower() if letter.isalnum())
+    if path == ("routing", "product"):
+        for routing, products in ROUTING_OF_OTHERS.items():
+            if plain in products.split():
+                return f"write `routing: {routing}`{_LINK_ADVICE.get(plain, '')}"
+        return None if is_misspelt else _ANY_PRODUCT
+    if path[0] == "links" and path[2:] == ("kind",):
+        return next((advice for advice, words in _KIND_ADVICE.items() if plain in words.split()), None)
+    if path[0] == "topics" and path[2:] == ("duplicates",):
+        return _DUPLICATES
+    if "tolerate" in path[-2:]:
+        if plain.isdigit():
+            return f"say what may fail, as in `{{brokers: {plain}}}` or `{{links: {plain}}}`"
+        noun = plain.removeprefix("single").removeprefix("one").removeprefix("any").removesuffix("s")
+        return next((advice for advice, nouns in _TOLERATE_ADVICE.items() if noun in nouns.split()), None)
+    return None
+
+
+def means_nothing(node: Node) -> bool:
+    """Return whether a value is meant to switch its key off."""
+    return isinstance(node, ScalarNode) and node.text.lower() in _NOTHING
+
+
+def items_of(plain: dict[Any, Any], path: Sequence[str | int], node: ScalarNode) -> list[str] | None:
+    """Return the items that the scalar at `path` of a document stands for, or None if no such list can work."""
+    brokers = plain.get("brokers")
+    declared = {name for name in brokers if isinstance(name, str)} if isinstance(brokers, dict | list) else set()
+    words = node.text.split()
+    items = words if declared.issuperset(words) else [item.strip() for item in node.text.split(",")]
+    is_count_or_flag = not isinstance(node.value, str) or node.text.lower() in _NO_NAMES
+    if not items or (is_count_or_flag and node.text not in declared):
+        return None
+    return items if _is_valid(plain, path, items) else None
+
+
+def _is_valid(plain: dict[Any, Any], path: Sequence[str | int], items: list[str]) -> bool:
+    """Return whether the model accepts `items` at `path`. The trial has only the mapping that holds the key."""
+    parent: Any = plain
+    try:
+        for segment in path[:-1]:
+            parent = parent[segment]
+    except KeyError:
+        return False  # A null key has another segment in the path.
+    trial: Any = {**parent, path[-1]: items}
+    for segment in reversed(path[:-1]):
+        trial = [trial] if isinstance(segment, int) else {segment: trial}
+    try:
+        TopologyFile.model_validate(trial)
+    except ValidationError as error:
+        return not any(path[-1] in detail["loc"][len(path) - 1 :] for detail in error.errors())
+    return True

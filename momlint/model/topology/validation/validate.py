@@ -18,7 +18,7 @@ from momlint.base.phrasing import phrase
 from momlint.base.spelling import nearest
 from momlint.findings import Draft, Place
 from momlint.model.topology.model import TopologyFile
-from momlint.model.topology.sections.forms import LANGUAGE_VERSION
+from momlint.model.topology.sections.field_types import LANGUAGE_VERSION
 from momlint.model.topology.spellings import SCENARIO_PATHS, SECTION_OF_BROKER_KEY, section_name
 from momlint.model.topology.validation.guessed_keys import KIND_WITHOUT_CONFIG, MISPLACED_PRODUCT, MeantKey
 from momlint.model.topology.validation.quick import NULL_KEY, NULL_SEGMENT, is_null, shape, to_plain
@@ -28,7 +28,7 @@ from momlint.source.yaml_nodes import GeneratedMapping
 if TYPE_CHECKING:
     from momlint.model.topology.resolved_messages import RequiredMessage
     from momlint.model.topology.rows import Row
-    from momlint.model.topology.validation.typed_variables import TypedVariable
+    from momlint.model.topology.validation.mistakes import TypedVariable
     from momlint.model.topology.validation.unknown_keys import UnknownKey
 
 T = TypeVar("T")
@@ -241,7 +241,7 @@ class _Check:
         if entry is None:
             if self.included:
                 return True
-            from momlint.model.topology.validation.slots import known_fields
+            from momlint.model.topology.validation.unknown_keys import known_fields
 
             known = known_fields(())
             unknown = [key for key in keys if key not in known]
@@ -291,8 +291,7 @@ class _Check:
                 return TopologyFile.model_validate(plain)
             except ValidationError as error:
                 details = error.errors(include_url=False, include_input=False)
-            from momlint.model.topology.validation.mistakes import Mistakes, route_of
-            from momlint.model.topology.validation.typed_variables import set_aside
+            from momlint.model.topology.validation.mistakes import Mistakes, route_of, set_aside
 
             if round_ == 0 and (typed_variables := set_aside(plain, details)):
                 self.checked.typed_variables = typed_variables
@@ -555,8 +554,7 @@ def _meant(path: Path) -> str | None:
 
 
 def _guess(path: Path) -> MeantKey | None:
-    from momlint.model.topology.validation.slots import known_fields
-    from momlint.model.topology.validation.unknown_keys import meant_key
+    from momlint.model.topology.validation.unknown_keys import known_fields, meant_key
 
     return meant_key(path, known_fields(path[:-1]))
 

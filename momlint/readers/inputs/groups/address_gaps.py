@@ -4,7 +4,7 @@ A gap is a part of the input that momlint could not evaluate, such as ``hostname
 it can affect. `Dials` lists the outgoing connections that may lead to a broker whose name or port is unknown. If no
 value can redirect such a *dial*, the gap is *idle*, and the deployment is checked without it.
 
-`momlint.deployments.relevance` handles the gaps in routes, because that needs the result of a check.
+`momlint.deployments.incomplete` handles the gaps in routes, because that needs the result of a check.
 """
 
 from __future__ import annotations

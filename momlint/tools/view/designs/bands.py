@@ -16,13 +16,12 @@ from momlint.report.counts import PRODUCT_WORDS
 from momlint.tools.view.designs.contents import SOURCE
 from momlint.tools.view.designs.lettering import starting_at, width_of, wrapped
 from momlint.tools.view.form import Picture, SiteZone, Stack
-from momlint.tools.view.labels import shortened
 from momlint.tools.view.roles import roles_of
-from momlint.tools.view.sheets import DrawnBox, Icon
+from momlint.tools.view.sheets import DrawnBox, Icon, shortened
 from momlint.tools.view.spellings import spelt
 
 if TYPE_CHECKING:
-    from momlint.tools.view.curves import Area
+    from momlint.tools.view.connectors import Area
 
 #: The left and the right end of some neighbouring columns.
 Stretch: TypeAlias = tuple[float, float]

@@ -91,7 +91,7 @@ def _server(member: ClusterMember, cluster: Cluster, broker: int) -> DrawnPart:
 
 def _stores(picture: Picture, loaded: LoadedTopology) -> list[PlannedStore]:
     from momlint.answers.bridged.stores import planned_stores
-    from momlint.tools.view.bridged_routes import within
+    from momlint.tools.view.bridged import within
 
     assert loaded.topology is not None
     if loaded.topology.incomplete:

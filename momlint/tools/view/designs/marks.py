@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
-from momlint.tools.view.curves import contains
+from momlint.tools.view.connectors import contains
 from momlint.tools.view.damage import Harm, Tag, harms_of, tag_texts
 from momlint.tools.view.designs.lettering import width_of
 from momlint.tools.view.form import DrawnScenario, Picture
 
 if TYPE_CHECKING:
-    from momlint.tools.view.curves import Point
+    from momlint.tools.view.connectors import Point
 
 #: The space around the text of a tag, and that between a tag and the border or the name of its box.
 _TAG_PADDING, _TAG_MARGIN = 14, 8

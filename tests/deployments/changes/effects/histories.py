@@ -5,7 +5,7 @@ import subprocess
 from pathlib import Path
 
 from momlint.deployments.changes.effects.matching import compare
-from momlint.deployments.changes.effects.terraform.roots import read_objects
+from momlint.deployments.changes.effects.terraform import read_objects
 from momlint.readers.inputs.packagings import known_products
 from momlint.source.workspace import Workspace
 from tests.support.repositories import check, write

@@ -7,8 +7,8 @@ import pytest
 
 import momlint
 from momlint.plan.design import Login
-from momlint.tools.compose.certificates import Authority, new_authority
 from momlint.tools.compose.project import Certificate
+from momlint.tools.compose.secret_files import Authority, new_authority
 from tests.support.repositories import write
 
 COMPOSE = """\

@@ -1,4 +1,7 @@
-"""Pairs the brokers of two revisions, and compares each pair."""
+"""Finds the edits of a broker's Service that Kubernetes refuses. A Service keeps its ``clusterIP`` for life.
+
+Pairs the brokers of two revisions, and compares each pair.
+"""
 
 from __future__ import annotations
 
@@ -6,14 +9,33 @@ import re
 from collections.abc import Callable, Collection, Hashable, Iterator, Mapping
 from dataclasses import replace
 
-from momlint.deployments.changes.effects.edits import value_of
-from momlint.deployments.changes.effects.identities import matched_groups, may_be_equal
-from momlint.deployments.changes.effects.matching import compare_pair
-from momlint.deployments.changes.effects.records import Change, ChangeEffect, FieldValue, ManagedObject, Persistence
-from momlint.deployments.changes.effects.workloads.limits import LIMIT_FIELDS, RETENTION
-from momlint.deployments.changes.effects.workloads.reading import FIXED_FIELDS, NODE_NAME, Workload
-from momlint.deployments.changes.effects.workloads.volumes import DATA_FOLDER
-from momlint.source.values import folder_of
+from momlint.deployments.changes.effects.matching import compare_pair, matched_groups, may_be_equal
+from momlint.deployments.changes.effects.records import (
+    Change,
+    ChangeEffect,
+    FieldValue,
+    ManagedObject,
+    Persistence,
+    document_fields,
+    documents_in,
+    location_of,
+)
+from momlint.deployments.changes.effects.table import value_of
+from momlint.deployments.changes.effects.workloads.reading import (
+    DATA_FOLDER,
+    FIXED_FIELDS,
+    LIMIT_FIELDS,
+    NODE_NAME,
+    RETENTION,
+    Workload,
+)
+from momlint.readers.formats.model import Project
+from momlint.readers.products.managed import value_at
+from momlint.source.values import Scalar, folder_of, text_at, walk
+
+_ADDRESS = "spec.clusterIP"
+#: No address, a headless Service, or an IP address. Anything else is a placeholder.
+_LITERAL = re.compile(r"|None|[0-9.]+|[0-9a-f]*:[0-9a-f:]+")
 
 #: The annotations with which Argo CD and Flux delete and create an object whose update is refused.
 _FORCING = {
@@ -31,6 +53,40 @@ _IDENTITIES: tuple[Callable[[Workload], Hashable], ...] = (
     lambda entry: (entry.managed.scope, entry.product),
     lambda entry: (folder_of(entry.managed.scope), entry.product, entry.managed.kind == "workload.service"),
 )
+
+
+def service_changes(old: Mapping[str, bytes], new: Mapping[str, bytes], ports: Collection[str]) -> Iterator[Change]:
+    """Yield the effects of a new ``clusterIP`` on each Service that has one of the `ports`."""
+    for file, data in old.items():
+        later = _services(file, new.get(file, b""), ports)
+        for key, before in _services(file, data, ports).items():
+            if key in later:
+                yield from compare_pair(before, later[key])
+
+
+def _services(file: str, data: bytes, ports: Collection[str]) -> dict[tuple[str, str], ManagedObject]:
+    """Return the Services of a file by namespace and name, with only their address as a field."""
+    services = {}
+    for document in documents_in(file, data):
+        name = value_at(document, "metadata.name")
+        if text_at(document, "kind") != "Service" or not isinstance(name, Scalar):
+            continue
+        # A patch seldom repeats the selector, and an `ExternalName` Service has no address.
+        if not value_at(document, "spec.selector") or text_at(document, "spec", "type") == "ExternalName":
+            continue
+        has_port = any(value.value in ports for _, value in walk(value_at(document, "spec.ports")))
+        fields = document_fields(document, Project(file))
+        address = text_at(document, "spec", "clusterIP")
+        if has_port and _LITERAL.fullmatch(address) and not is_forced(fields):
+            services[text_at(document, "metadata", "namespace"), name.value] = ManagedObject(
+                kind="Service",
+                scope=file,
+                address=f"Service/{name.value}",
+                name=name.value,
+                at=location_of(name),
+                fields={_ADDRESS: fields[_ADDRESS]} if address else {},
+            )
+    return services
 
 
 def workload_changes(

@@ -1,1 +1,0 @@
-"""Compares the queues and brokers of CloudFormation stacks, including those of the Serverless Framework."""

@@ -1,1 +1,0 @@
-"""Reads the stores that Terraform manages. Start with `roots.read_objects`."""

@@ -1,0 +1,171 @@
+"""States what of a Kafka plan outlasts a restart, and how each change of it reaches the running brokers."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Final
+
+from momlint.base.phrasing import listed
+from momlint.deployments.plans.comparison import (
+    JOB,
+    NEW_FOLDER,
+    NOTHING,
+    Difference,
+    Effect,
+    Item,
+    Kind,
+    Outcome,
+    Rule,
+    StoreName,
+)
+from momlint.model.recorded_plan import Values
+from momlint.model.topology.covering import TopicIndex, covers, is_filter
+from momlint.plan.kafka import records
+from momlint.plan.kafka.records import PlannedCluster, PlannedFlow
+from momlint.plan.kafka.topics import Retention, TopicKey, default_retention, duration
+
+
+def _named(change: Difference) -> str:
+    cluster, _, name = change.name.partition("/")
+    return f"`{name}` at `{cluster}`" if name else f"the topics of `{cluster}`"
+
+
+def _store(change: Difference) -> StoreName:
+    cluster, _, name = change.name.partition("/")
+    return StoreName("topic", name) if name else StoreName("broker", cluster)
+
+
+def _other_retention(change: Difference) -> Outcome:
+    if duration(change.new["retention"]) >= duration(change.old["retention"]):
+        return JOB
+    reason = f"the retention of {_named(change)} gets shorter, so Kafka deletes the older records"
+    # The item of the cluster stands for the topics that have its retention.
+    is_inherited = change.old.get("retention_from") == change.new.get("retention_from") == "brokers"
+    return Outcome(Effect.LOSS, reason, store=None if is_inherited else _store(change))
+
+
+def _other_partitions(change: Difference) -> Outcome:
+    most = change.old["partitions"]
+    if change.new["partitions"] >= most:
+        return JOB
+    reason = f"{_named(change)} has {most} partitions, and Kafka cannot remove one"
+    return Outcome(Effect.REFUSED, reason, f"write `partitions: {most}`, or give the topic a new name", _store(change))
+
+
+def _other_role(change: Difference) -> Outcome:
+    role = "would lose the replicas that it holds" if change.old["is_broker"] else "has started as a controller only"
+    advice = f"restore its `roles` and add a further server, or {NEW_FOLDER}"
+    return Outcome(Effect.REFUSED, f"`{change.name}` {role}", advice)
+
+
+def _other_cluster(change: Difference) -> Outcome:
+    reason = f"the volume of `{change.name}` has the cluster id of `{change.old['cluster']}`"
+    return Outcome(Effect.REFUSED, reason, f"restore that name, give the server another host name, or {NEW_FOLDER}")
+
+
+def _other_voters(change: Difference) -> Outcome:
+    gone = [host for host in change.old["voters"] if host not in change.new["voters"]]
+    reason = f"the controllers of `{change.name}` cannot change, because new ones could replace its metadata"
+    advice = f"keep {listed(gone)} with the role `controller`" if gone else "give each further server the role `broker`"
+    return Outcome(Effect.REFUSED, reason, f"{advice}, or {NEW_FOLDER}")
+
+
+def _other_policy(change: Difference) -> Outcome:
+    reason = f"the mirrors of `{change.name}` get new names, and the records that it has copied stay under the old ones"
+    if change.old["is_durable"]:
+        return Outcome(Effect.LOSS, reason)
+    return Outcome(Effect.NOTHING, f"{reason[0].upper()}{reason[1:]}.")
+
+
+def _other_relayed_topics(change: Difference) -> Outcome:
+    """Return a loss if a flow leaves records behind on their way. A new route copies only what its start has."""
+    kept = set(change.new.get("relays", ()))
+    dropped = (old for old in change.old["relays"] if old not in kept)
+    if left := [old for old in dropped if not any(covers(new, old, "kafka") for new in kept)]:
+        reason = f"no durable route takes {listed(left)} through `{change.name}` any more, so waiting records may stay"
+        return Outcome(Effect.LOSS, reason)
+    return NOTHING
+
+
+_TOPIC_FIELDS: Final[Mapping[str, Rule]] = {
+    "partitions": _other_partitions,
+    "replicas": JOB,
+    "minimum": JOB,
+    "retention": _other_retention,
+    "retention_from": NOTHING,
+}
+_SERVER_FIELDS: Final[Mapping[str, Rule]] = {"cluster": _other_cluster, "is_broker": _other_role, "rack": JOB}
+_FLOW_FIELDS: Final[Mapping[str, Rule]] = {
+    "keeps_names": _other_policy,
+    "is_durable": NOTHING,
+    "relays": _other_relayed_topics,
+}
+# The items of services and volumes cover a server or a flow that comes or goes. A topic stays with its records.
+CLUSTER: Final = Kind(
+    records.CLUSTER, "brokers", NOTHING, NOTHING, {"voters": _other_voters, "retention": _other_retention}
+)
+SERVER: Final = Kind(records.SERVER, "brokers", NOTHING, NOTHING, _SERVER_FIELDS)
+TOPIC: Final = Kind(records.TOPIC, "topics", JOB, NOTHING, _TOPIC_FIELDS)
+FLOW: Final = Kind(records.FLOW, "links", NOTHING, _other_relayed_topics, _FLOW_FIELDS)
+#: An ACL follows from a topic or a flow. The job revokes a retired one.
+ACL: Final = Kind(records.ACL, "links", NOTHING, NOTHING)
+KINDS: Final = (CLUSTER, SERVER, TOPIC, FLOW, ACL)
+
+
+def cluster_values(voters: Iterable[str], retention: int) -> Values:
+    """Return the values of a cluster, from the hosts of its controllers and the milliseconds of its brokers."""
+    return {"voters": sorted(voters), "retention": retention}
+
+
+def server_values(cluster: str, rack: str | None, *, is_broker: bool) -> Values:
+    """Return the values of a server."""
+    return {"cluster": cluster, "is_broker": is_broker, "rack": rack if is_broker else None}
+
+
+def topic_values(partitions: int, replicas: int, minimum: int, retention: Retention) -> Values:
+    """Return the values of a topic or a wildcard."""
+    numbers = {"partitions": partitions, "replicas": replicas, "minimum": minimum}
+    return {**numbers, "retention": retention.milliseconds, "retention_from": retention.origin}
+
+
+def flow_values(relays: Iterable[str], *, keeps_names: bool, is_durable: bool) -> Values:
+    """Return the values of a flow. It `relays` the mirrors at its source that lie on a durable route."""
+    return {"keeps_names": keeps_names, "is_durable": is_durable, "relays": sorted(relays)}
+
+
+def server_items(cluster: PlannedCluster) -> Iterator[Item]:
+    """Yield the items of a cluster and of its servers."""
+    voters = (server.host for server in cluster.servers if server.is_controller)
+    place = cluster.servers[0].written.place.key
+    yield Item(CLUSTER, cluster.name, cluster_values(voters, default_retention(cluster)), place)
+    for server in cluster.servers:
+        values = server_values(cluster.name, server.rack, is_broker=server.is_broker)
+        yield Item(SERVER, server.host, values, server.written.place.key)
+
+
+def topic_items(
+    cluster: PlannedCluster, retentions: Mapping[TopicKey, Retention], earlier: Mapping[str, Values]
+) -> Iterator[Item]:
+    """Yield the items of a cluster's topics. `earlier` has the recorded ones by the names of their topics."""
+    wildcards = TopicIndex([name for name in earlier if is_filter(name, "kafka")], "kafka")
+    for name, topic in cluster.topics.items():
+        key = records.item_name(cluster.name, name)
+        values = topic_values(topic.partitions, *topic.replication, retentions[cluster.name, name])
+        kind = TOPIC
+        if name not in earlier:
+            # A client may have created the topic under an earlier wildcard.
+            changes = [Difference(key, earlier[wildcard], values) for wildcard in wildcards.overlapping(name)]
+            rules = (_other_retention,) if topic.is_wildcard else (_other_partitions, _other_retention)
+            outcomes = (rule(change) for rule in rules for change in changes)
+            kind = TOPIC._replace(added=next((outcome for outcome in outcomes if outcome != JOB), JOB))
+        stating = topic.partitioned_by
+        has_fewer = stating is not None and topic.partitions < earlier.get(name, values)["partitions"]
+        place = stating.place.below("partitions") if stating and has_fewer else topic.entry.place.key
+        yield Item(kind, key, values, place)
+
+
+def flow_item(flow: PlannedFlow) -> Item:
+    """Return the item of a flow."""
+    relays = (name for name, is_relayed in flow.durable_topics.items() if is_relayed)
+    values = flow_values(relays, keeps_names=flow.keeps_names, is_durable=bool(flow.durable_topics))
+    return Item(FLOW, flow.name, values, flow.links[0].place)
