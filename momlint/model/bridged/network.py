@@ -202,8 +202,8 @@ class BridgedNetwork:
     - `variants`: the variants of each link that has some, by the link's index. None stands for any other broker.
     - `homes`: each floating node that a failure has moved, with the broker that it is now part of.
     - `has_failure`: whether anything has failed, which decides the latency budget that applies.
-    - `entry_subscribers`: the further subscribers whose copies are counted (see `needs.entry_subscribers`).
-    - `joined_prefixes`: see `wide_subscriptions`. It is empty if no subscriber can read a message under two names.
+    - `entry_subscribers`: the further subscribers whose copies are counted (see `subscriptions.entry_subscribers`).
+    - `joined_prefixes`: see `subscriptions.joined_prefixes`. It is empty unless a subscriber may read two names.
     """
 
     topology: Topology

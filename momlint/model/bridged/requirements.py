@@ -38,7 +38,7 @@ _MOST_NAMES = 50_000
 class Subscriber(NamedTuple):
     """A broker that must receive a topic. With `queue`, the messages at `broker` must also enter that queue.
 
-    With `client`, they must then cross that client's link (see `end_nodes`).
+    With `client`, they must then cross that client's link (see `EndNodes`).
     """
 
     broker: int

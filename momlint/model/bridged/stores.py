@@ -106,7 +106,7 @@ class RequiredStores:
             yield ClusterStore(number, quorum)
 
     def _weaker_bound_queues(self, requirement: Requirement) -> Iterator[ClusterStore]:
-        """Yield the deployed queues at the ends of a design's requirement that `shared_exchanges` would find."""
+        """Yield the deployed queues at the ends of a design's requirement that `SharedExchanges` would find."""
         ends = (*requirement.publishers, *(subscriber.broker for subscriber in requirement.subscribers))
         for broker in dict.fromkeys(ends):
             for name in names_at(requirement, broker):

@@ -102,7 +102,7 @@ class DeliveryQuery(NamedTuple):
     Each of the `stations` has the nodes of one broker. A goal in `detours` holds if its path visits one twice.
     `races` has the nodes at each place where copies race, and `droppable` those that must come first to be accepted.
     The earliest copy on a `slow` route exceeds the time `budget`. A message is sure to pass only the `gates` that the
-    solver picks, but it may pass any (see `smt_choices`).
+    solver picks, but it may pass any (see `Picks`).
     """
 
     graph: ConditionalGraph

@@ -74,7 +74,7 @@ class _Block(NamedTuple):
 
 
 class Signatures:
-    """The signatures of the requirements of one topology. `leaves` are brokers that forward nothing (see `leaves`)."""
+    """The signatures of the requirements of one topology. `leaves` are brokers that forward nothing (see `Leaves`)."""
 
     def __init__(self, net: BridgedNetwork, leaves: Collection[int] = ()) -> None:
         self._net = net

@@ -90,7 +90,7 @@ def _durable(context: BridgedContext, earlier: Conclusions) -> Iterator[Topic]:
     """Yield the durable entries that meet no link, no restart, no failure of a replica and no standby."""
     topology = context.topology
     used = {key for claim in earlier.of(Acknowledgement) for key in claim.topics}.union(context.restarting_keys)
-    # `failure_premises` checks the replicas of these sessions.
+    # The stage `check_premises` checks the replicas of these sessions.
     with_replicas = {
         node for cluster in topology.clusters if cluster.sessions == "replicated" for node in cluster.nodes
     }

@@ -34,7 +34,7 @@ from momlint.rules.bridged.loops.leaf_nodes import check_leaf_nodes
 from momlint.rules.conclusions import Conclusion, Conclusions
 
 if TYPE_CHECKING:
-    from momlint.prove.bridged.durability.failover import ReplaySearch
+    from momlint.prove.bridged.durability.failover_backlogs import ReplaySearch
 
 _REPLAY_ADVICE = "let the subscribers discard repeats, and give their entry of `topics` the key `duplicates: allow`"
 
