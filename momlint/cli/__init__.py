@@ -12,7 +12,7 @@ import os
 import sys
 from collections.abc import Sequence
 
-from momlint.cli.exits import FAULT, INTERRUPTED, OK
+from momlint.cli.exit_codes import FAULT, INTERRUPTED, OK
 from momlint.version import __version__
 
 __all__ = ["main"]

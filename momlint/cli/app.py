@@ -11,7 +11,7 @@ import typer
 from momlint.cli.commands import checking, converting, fixing, reference, simulating, tracing, viewing
 from momlint.cli.commands.help_pages import Command, Group
 from momlint.cli.console import complain
-from momlint.cli.exits import INTERRUPTED
+from momlint.cli.exit_codes import INTERRUPTED
 from momlint.version import __version__
 
 # click's UsageError. Some typer versions bundle click and others depend on it, so there is no fixed import path.

@@ -23,10 +23,10 @@ from momlint.base.name_patterns import VARIABLE
 from momlint.base.phrasing import counted
 from momlint.base.shell_words import shell_path
 from momlint.base.writing import Rewrite, require_unchanged, rewrite_files
-from momlint.cli import exits, topologies
+from momlint.cli import exit_codes, topologies
 from momlint.cli.console import Progress, complain, write
 from momlint.cli.output_files import FileKind, require_replaceable
-from momlint.cli.outputs import require_writable
+from momlint.cli.report_files import require_writable
 from momlint.findings import Severity
 from momlint.findings.verdict import Status
 from momlint.model.topology.spellings import SCENARIO_KEYS, WRITTEN_SCENARIO_PATHS, scenario_key
@@ -101,7 +101,7 @@ def plan(arguments: PlanningArguments) -> int:
     loaded, topology = _load(arguments.path, arguments)
     if parallel:
         write(_plan_in_parallel(arguments, loaded, topology, form).text(loaded))
-        return exits.OK
+        return exit_codes.OK
     view = _view(arguments.show)
     chosen = topologies.broker(topology, arguments.broker, "--broker") if arguments.broker is not None else None
     planned = _make_plan(arguments, topology)
@@ -119,7 +119,7 @@ def plan(arguments: PlanningArguments) -> int:
 
         exact = planned.table if output is None else planned.plan.table()
         write("".join(tables(view, topology, planned.plan, exact, chosen)))
-    return exits.OK
+    return exit_codes.OK
 
 
 class _Planned(NamedTuple):
@@ -194,7 +194,7 @@ def _in_place(arguments: PlanningArguments, form: Form) -> int:
         raise UsageError(inputs.failures[0])
     if len(inputs.files) > 1 and (arguments.output is not None or arguments.topology is not None):
         raise UsageError(f"{arguments.path}: found several topologies; name one file for --output and --topology")
-    code = exits.OK
+    code = exit_codes.OK
     for number, file in enumerate(inputs.files, 1):
         file_arguments = replace(arguments, path=file)
         position = f"{number} of {len(inputs.files)}: " if len(inputs.files) > 1 else ""
@@ -227,7 +227,7 @@ def _in_place(arguments: PlanningArguments, form: Form) -> int:
             if len(inputs.files) == 1:
                 raise
             complain(f"momlint: error: {position}{error}")
-            code = exits.FAULT
+            code = exit_codes.FAULT
     return code
 
 

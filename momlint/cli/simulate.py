@@ -8,7 +8,7 @@ from momlint.base.access import reason
 from momlint.base.errors import UsageError
 from momlint.base.extras import install_advice
 from momlint.base.phrasing import listed
-from momlint.cli import exits, topologies
+from momlint.cli import exit_codes, topologies
 from momlint.cli.console import Progress, coloured, columns, complain, refuse_input, write
 from momlint.run import settings
 from momlint.run.options import ReadingOptions
@@ -125,7 +125,7 @@ def _scripted(arguments: Arguments, script: str) -> int:
         write(reports.as_csv(results, arguments.seed), arguments.output, force=arguments.force)
     else:
         write(reports.as_text(results, log=arguments.log), arguments.output, force=arguments.force)
-    return exits.OK
+    return exit_codes.OK
 
 
 def _failing(arguments: Arguments, script: str) -> int:
@@ -178,7 +178,7 @@ def _failing(arguments: Arguments, script: str) -> int:
         write(recovery_reports.as_csv(results, arguments.seed), arguments.output, force=arguments.force)
     else:
         write(recovery_reports.as_text(results), arguments.output, force=arguments.force)
-    return exits.OK
+    return exit_codes.OK
 
 
 def _load(arguments: Arguments, script: str, section: str) -> LoadedTopology:
@@ -215,7 +215,7 @@ def _report(arguments: Arguments, file: str, text: str, problems: Sequence[Probl
         form, report, colour=to_terminal and coloured(), width=columns() if to_terminal else None, fail_on="error"
     )
     write(rendered.text, arguments.output, force=arguments.force)
-    return exits.FINDINGS
+    return exit_codes.FINDINGS
 
 
 def _warn(setting: SimulatedDesign, steps: Sequence[Step]) -> None:

@@ -59,7 +59,7 @@ class Joined(NamedTuple):
 
     members: tuple[Package, ...]
     first: int
-    #: See `momlint.readers.formats.exchange.ProjectGroup`.
+    #: See `momlint.readers.formats.stack_outputs.ProjectGroup`.
     plan: Hashable
 
 

@@ -10,7 +10,7 @@ from momlint.base.loading import load
 #: The modules whose classes the result of a step may have.
 STEP_MODULES: Final = (
     "momlint.readers.formats.distributions",
-    "momlint.readers.formats.exchange",
+    "momlint.readers.formats.stack_outputs",
     "momlint.readers.formats.model",
     "momlint.readers.inputs.reading.outlines",
     "momlint.readers.products.aws.arns",

@@ -11,10 +11,10 @@ from momlint.base.access import Access, reason
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import counted
 from momlint.base.writing import Rewrite, current_content, rewrite_files
-from momlint.cli import exits
+from momlint.cli import exit_codes
 from momlint.cli.console import Progress, complain, refuse_input
 from momlint.cli.output_files import FileKind, require_replaceable
-from momlint.cli.outputs import note_printer
+from momlint.cli.report_files import note_printer
 from momlint.findings.baseline import of_findings, written
 from momlint.run.checking import all_findings, baseline_run
 from momlint.run.options import Arguments, baseline_path, config_of
@@ -46,7 +46,7 @@ def write_baseline(arguments: Arguments, output: str | None) -> int:
     if report.findings:
         left = sorted({finding.code for finding in report.findings})
         complain(f"momlint: note: {', '.join(left)} cannot be put in a baseline; check will still report it")
-    return exits.OK
+    return exit_codes.OK
 
 
 def _default_output(arguments: Arguments) -> tuple[str, str]:

@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING, NamedTuple, NoReturn
 from momlint.base.access import MAX_MEGABYTES, MEGABYTE
 from momlint.base.errors import UsageError
 from momlint.base.recording import note_unrepeatable, paused
-from momlint.cli import exits
+from momlint.cli import exit_codes
 from momlint.cli.console import Progress, clear, complain, read_stdin, refuse_input, write
-from momlint.cli.outputs import (
+from momlint.cli.report_files import (
     extra_outputs,
     note_printer,
     render_report,
@@ -41,7 +41,7 @@ if TYPE_CHECKING:
 
 #: The code of an undecided check, which has its own exit code.
 UNDECIDED_CODE = "MOM901"
-_BY_SEVERITY = (exits.OK, exits.UNDECIDED, exits.FINDINGS, exits.FAULT)
+_BY_SEVERITY = (exit_codes.OK, exit_codes.UNDECIDED, exit_codes.FINDINGS, exit_codes.FAULT)
 
 
 class CheckOutput(NamedTuple):
@@ -64,7 +64,7 @@ def check(arguments: Arguments) -> int:
         from momlint.cli.checking.hook import with_deletions
 
         if (widened := with_deletions(arguments)) is None:
-            return exits.OK
+            return exit_codes.OK
         arguments = widened
     if arguments.base is not None and (arguments.diff or arguments.certificate):
         raise UsageError("--base cannot be used with --diff or --certificate, which describe only the files")
@@ -96,7 +96,7 @@ def _report_on_scopes(scopes: Sequence[SettingsScope], arguments: Arguments, cac
     outputs = [output for output, report in runs if output.code or report.summary.files or report.findings]
     # A report file keeps the last one.
     outputs.sort(key=lambda output: _BY_SEVERITY.index(output.code))
-    code = exits.OK
+    code = exit_codes.OK
     for output in outputs or [runs[0][0]]:
         code = _write(output, arguments)
     return code
@@ -138,7 +138,7 @@ def _report_with_cache(cache: RunCache, arguments: Arguments) -> int:
 
     with cache.recording():
         output, report = _output_of(arguments, note, cache)
-        if output.code == exits.FAULT or report.summary.undecided:
+        if output.code == exit_codes.FAULT or report.summary.undecided:
             note_unrepeatable()
         if is_repeatable:
             masked = output._replace(messages=[*map(mask, output.messages)])
@@ -330,20 +330,20 @@ def exit_code(report: Report, fail_on: FailOnName, *, fails_strictly: bool = Fal
     undecided checks and open requirements give 0.
     """
     if report.failures or any(finding.code == OWN_FAULT for finding in report.findings):
-        return exits.FAULT
+        return exit_codes.FAULT
     if fail_on == "never":
-        return exits.OK
+        return exit_codes.OK
     decided = [finding for finding in report.findings if finding.code != UNDECIDED_CODE]
     own_severities = [*filter(None, map(_own_severity, decided))]
     undecided = report.summary.undecided > 0 or len(decided) < len(report.findings)
     if undecided and Severity.ERROR not in own_severities:
-        return exits.UNDECIDED
+        return exit_codes.UNDECIDED
     limit = Severity(fail_on).rank
     if fails_strictly and all(severity.rank > limit for severity in own_severities):
-        return exits.UNDECIDED
+        return exit_codes.UNDECIDED
     if any(finding.severity.rank <= limit for finding in decided):
-        return exits.FINDINGS
-    return exits.UNDECIDED if report.has_open_requirement else exits.OK
+        return exit_codes.FINDINGS
+    return exit_codes.UNDECIDED if report.has_open_requirement else exit_codes.OK
 
 
 def _own_severity(finding: Finding) -> Severity | None:

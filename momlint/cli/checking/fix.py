@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import counted
 from momlint.base.writing import FileChanged, Rewrite, rewrite_files
-from momlint.cli import exits
+from momlint.cli import exit_codes
 from momlint.cli.console import Progress, complain, read_stdin, write
-from momlint.cli.outputs import note_printer
+from momlint.cli.report_files import note_printer
 from momlint.findings import OWN_FAULT, Severity
 from momlint.readers.inputs.discovery import discover
 from momlint.run.checking import Run
@@ -61,8 +61,8 @@ def fix(arguments: Arguments, *, diff: bool, safe: bool, only_changes: bool = Fa
         complain(f"momlint: error: {failure}")
     code = _exit_code(results, failures, diff=diff)
     has_changes = any(result.contents for result in results)
-    if only_changes and code != exits.FAULT and not has_changes:
-        return exits.OK
+    if only_changes and code != exit_codes.FAULT and not has_changes:
+        return exit_codes.OK
     return code
 
 
@@ -158,8 +158,8 @@ def _exit_code(results: Iterable[FixResult], failures: Iterable[str], *, diff: b
     all_results = list(results)
     left: list[Finding] = [finding for result in all_results for finding in result.left]
     if list(failures) or any(finding.code == OWN_FAULT for finding in left):
-        return exits.FAULT
+        return exit_codes.FAULT
     errors = [finding for finding in left if finding.severity is Severity.ERROR]
     if any(finding.code != "MOM901" for finding in errors) or (diff and any(result.contents for result in all_results)):
-        return exits.FINDINGS
-    return exits.UNDECIDED if errors else exits.OK
+        return exit_codes.FINDINGS
+    return exit_codes.UNDECIDED if errors else exit_codes.OK

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 from momlint.base.errors import UsageError
 from momlint.base.escaping import plain_path, printable
 from momlint.base.phrasing import counted, joined
-from momlint.cli import exits
+from momlint.cli import exit_codes
 from momlint.cli.console import write
 from momlint.findings.verdict import Standing
 
@@ -36,12 +36,12 @@ def verify(path: str) -> int:
         lines = [line for record in records for line in _accepted(record, os.path.dirname(path))]
     except InvalidCertificate as error:
         write(printable(plain_path(f"{path}: refused: {error}")) + "\n")
-        return exits.FINDINGS
+        return exit_codes.FINDINGS
     except OSError as error:
         raise UsageError(f"{path}: {error.strerror or error}") from error
     write("".join(printable(plain_path(line)) + "\n" for line in lines))
     write(f"Accepted: {counted(len({_topology_of(record) for record in records}), 'topology', 'topologies')}.\n")
-    return exits.OK
+    return exit_codes.OK
 
 
 def _topology_of(record: Mapping[str, Any]) -> tuple[str, str]:

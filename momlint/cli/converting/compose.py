@@ -16,9 +16,9 @@ from momlint.base.errors import TooLarge, UsageError
 from momlint.base.escaping import printable
 from momlint.base.phrasing import counted, joined, listed, phrase
 from momlint.checking.pipeline import report_on
-from momlint.cli import exits, topologies
+from momlint.cli import exit_codes, topologies
 from momlint.cli.console import Progress, columns, write
-from momlint.cli.outputs import ReportStyle, render_report
+from momlint.cli.report_files import ReportStyle, render_report
 from momlint.deployments.plans.comparison import Change, Effect, with_effect
 from momlint.findings import Finding, Position, Report, Severity, Span
 from momlint.findings.masking import mask, mask_lines
@@ -89,7 +89,7 @@ def _render(run: Run, path: str, name: str | None, output: str, progress: Progre
     if report.verdict.status is not Status.PROVED:
         write(render_report(report, run.arguments, _STYLE).text)
         write(not_proved())
-        return exits.FINDINGS
+        return exit_codes.FINDINGS
 
     progress("planning the files")
     require_own_folder(folder, opened.topologies[0], run.options)
@@ -98,12 +98,12 @@ def _render(run: Run, path: str, name: str | None, output: str, progress: Progre
         rendering = rendering_of(design, folder, run.options.max_bytes, allows_loss=allows_loss)
     except Refused as refused:
         write(refusal_text(design.loaded, refused.refusals))
-        return exits.FINDINGS
+        return exit_codes.FINDINGS
     except Edited as edited:
         raise conflict_error(edited.conflicts, folder, edited.project) from None
     if text := refused_changes_text(design.loaded, rendering.changes, allows_loss=allows_loss):
         write(text)
-        return exits.FINDINGS
+        return exit_codes.FINDINGS
 
     progress("checking the files")
     unedited, future = rendering.unedited, rendering.future
@@ -113,21 +113,21 @@ def _render(run: Run, path: str, name: str | None, output: str, progress: Progre
         without_owner = confirmation if future == unedited else check(unedited)
         if without_owner.has_failed and rendering.project.refusals_if_failed:
             write(refusal_text(design.loaded, rendering.project.refusals_if_failed))
-            return exits.FINDINGS
+            return exit_codes.FINDINGS
         if without_owner.has_failed:
             raise own_fault(without_owner)
         write(confirmation.with_real_paths(render_report(confirmation.report, run.arguments, _STYLE).text))
         if (line := blamed_line(unedited, future, confirmation, check)) is not None:
             write(blame_text(folder.located(line.path), future[line.path], line.position))
         write(broken_by_owner(output))
-        return exits.FINDINGS
+        return exit_codes.FINDINGS
 
     progress("writing the files")
     secrets = secrets_update(folder, rendering.project)
     written = Written(design, rendering, output, secrets, earlier_list=folder.list)
     _write_folder(folder, rendering, secrets)
     write(summary(written, report, confirmation))
-    return exits.OK
+    return exit_codes.OK
 
 
 def _write_folder(folder: Folder, rendering: Rendering, secrets: SecretsUpdate) -> None:

@@ -14,7 +14,7 @@ from momlint.base.read_cache import caching
 from momlint.base.shell_words import shell_path
 from momlint.checking import report_on
 from momlint.checking.reading import open_unit
-from momlint.cli import exits, topologies
+from momlint.cli import exit_codes, topologies
 from momlint.cli.console import complain, refuse_input, write
 from momlint.cli.converting.deployment_key import pinned_deployment_key
 from momlint.cli.converting.importing import document_name, kind_lines
@@ -96,7 +96,7 @@ def import_designs(
             documents.setdefault(id(part.opened), _Design(key, [])).documents.append(text)
         texts = [*_checked_texts([*documents.values()], run, os.path.join(home, _UNSAVED))]
     write("---\n".join(texts), output, force=force)
-    return exits.OK
+    return exit_codes.OK
 
 
 def _is_matched(report: Report) -> bool:

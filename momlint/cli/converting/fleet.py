@@ -6,9 +6,9 @@ import os
 from collections.abc import Sequence
 
 from momlint.base.errors import UsageError
-from momlint.cli import exits
+from momlint.cli import exit_codes
 from momlint.cli.console import Progress, complain, refuse_input
-from momlint.cli.outputs import note_printer
+from momlint.cli.report_files import note_printer
 from momlint.readers.inputs.discovery import discover
 from momlint.run.checking import inventory_run
 from momlint.run.options import Arguments, ReadingOptions, settings_of
@@ -50,4 +50,4 @@ def inventory(
             failures += write_inventory(runner, units, run.options, output, force)
     for failure in failures:
         complain(f"momlint: error: {failure}")
-    return exits.FAULT if failures else exits.OK
+    return exit_codes.FAULT if failures else exit_codes.OK

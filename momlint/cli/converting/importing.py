@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from momlint.base.access import read_regular, reason
 from momlint.base.components import connected
 from momlint.base.errors import UsageError
-from momlint.cli import exits, topologies
+from momlint.cli import exit_codes, topologies
 from momlint.cli.console import complain, read_stdin, refuse_input, write
 from momlint.findings.masking import mask_problem
 from momlint.findings.masking.lengths import before_masks
@@ -67,7 +67,7 @@ def import_files(
             if topology is not None:
                 raise UsageError("--topology does not apply to a graph; --name sets the topology's name")
             write(_graph(path, data, label, name), output, force=force)
-            return exits.OK
+            return exit_codes.OK
     reading = reading or ReadingOptions()
     run = topologies.run_of(paths, reading)
     units = topologies.open_run(run, reading, stdin=data)
@@ -96,7 +96,7 @@ def import_files(
         complain(f"momlint: note: {problem.file}:{start.line}:{start.column}: {problem.code} {problem.message}")
     if len(problems) > _MAX_NOTES:
         complain(f"momlint: note: {len(problems) - _MAX_NOTES} more are listed in the output under `findings`")
-    return exits.OK
+    return exit_codes.OK
 
 
 def document_name(topology: OpenedTopology, name: str | None, *, is_alone: bool) -> str:

@@ -35,7 +35,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.base.errors import UsageError
-from momlint.cli import exits, topologies
+from momlint.cli import exit_codes, topologies
 from momlint.cli.console import complain, write
 from momlint.findings.masking import mask
 from momlint.model.topology.export import masked_topology
@@ -95,7 +95,7 @@ def render(arguments: RenderArguments) -> int:
     loaded = topologies.load(arguments.path, arguments.topology, arguments.reading, section=section, outputs=outputs)
     assert loaded.topology is not None
     write(_text(loaded, loaded.topology, arguments), arguments.output, force=arguments.force)
-    return exits.OK
+    return exit_codes.OK
 
 
 def _text(loaded: LoadedTopology, topology: Topology, arguments: RenderArguments) -> str:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 from momlint.base.columns import aligned
 from momlint.base.escaping import printable
 from momlint.base.variable_scopes import MARK
-from momlint.cli import exits
+from momlint.cli import exit_codes
 from momlint.cli.console import write
 from momlint.findings.masking import mask
 from momlint.run import settings as config
@@ -25,10 +25,10 @@ def show(path: str, named: str | None, form: str) -> int:
     if chosen == "json":
         values = {key: {"value": value, "from": source} for key, value, source in _rows(settings)}
         write(json.dumps(values, ensure_ascii=False, indent=2) + "\n")
-        return exits.OK
+        return exit_codes.OK
     rows = [(key, _as_toml(value), source) for key, value, source in _rows(settings)]
     write("".join(printable(line) + "\n" for line in aligned(rows)))
-    return exits.OK
+    return exit_codes.OK
 
 
 def _rows(settings: Config) -> list[tuple[str, Any, str]]:

@@ -16,9 +16,9 @@ from momlint.base.columns import aligned
 from momlint.base.escaping import json_printable, printable
 from momlint.base.nouns import BROKER, Noun
 from momlint.base.phrasing import counted, joined, listed
-from momlint.cli import exits
+from momlint.cli import exit_codes
 from momlint.cli.console import complain, read_stdin, write
-from momlint.cli.outputs import note_printer
+from momlint.cli.report_files import note_printer
 from momlint.deployments.claims import census_of
 from momlint.findings import Place
 from momlint.findings.census import CensusEntry, in_order
@@ -74,7 +74,7 @@ def inspect(arguments: Arguments) -> int:
         if census:
             texts.append(_census_lines(census, names_deployments=len(deployments) > 1))
         write("\n".join("".join(printable(mask(line)) + "\n" for line in lines) for lines in texts))
-    return exits.FAULT if run.inputs.failures else exits.OK
+    return exit_codes.FAULT if run.inputs.failures else exit_codes.OK
 
 
 class ManagedResources:

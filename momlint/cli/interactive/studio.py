@@ -6,9 +6,9 @@ import os
 
 from momlint.base.errors import UsageError
 from momlint.base.extras import install_advice
-from momlint.cli import exits
+from momlint.cli import exit_codes
 from momlint.cli.console import Progress, complain, write
-from momlint.cli.outputs import note_printer
+from momlint.cli.report_files import note_printer
 from momlint.run.checking import Run
 from momlint.run.options import Arguments
 
@@ -76,4 +76,4 @@ def studio(arguments: Arguments, port: int, *, opens: bool) -> int:
     changed = session.changed()
     if changed:
         complain(f"momlint: note: changes to {', '.join(changed)} were not saved")
-    return exits.OK
+    return exit_codes.OK

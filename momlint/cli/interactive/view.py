@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.base.access import reason
 from momlint.base.errors import UsageError
-from momlint.cli import exits
+from momlint.cli import exit_codes
 from momlint.cli.console import Progress, complain, read_stdin, refuse_input, write
-from momlint.cli.outputs import note_printer
+from momlint.cli.report_files import note_printer
 from momlint.cli.topologies import full_name, index_of, input_files
 from momlint.readers.inputs.discovery import discover
 from momlint.run.checking import Run
@@ -118,7 +118,7 @@ def view(arguments: Arguments, drawing: Drawing | None, fail: Sequence[str] = ()
         complain(f"momlint: warning: {warning}")
     for error in gathered.report.failures:
         complain(f"momlint: error: {error}")
-    return exits.FAULT if gathered.report.failures else exits.OK
+    return exit_codes.FAULT if gathered.report.failures else exit_codes.OK
 
 
 def _write_temporary(text: str, suffix: str) -> None:

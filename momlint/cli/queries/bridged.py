@@ -2,7 +2,7 @@
 
 `_trace` and `_why` answer for the brokers alone, as if every link could connect. `_over_working_links` then withdraws a
 delivery that needs a broken link, and `momlint.cli.queries.clients` adds the clients at both ends. The checks of
-``check`` have the last word, through `momlint.cli.queries.replaying`.
+``check`` have the last word, through `momlint.cli.queries.check_results`.
 
 ``why`` also shows the sums of ``max_outage``, and the JetStream streams that store the message. If the message does not
 arrive, it suggests the smallest edit that delivers it, at the same line as MOM803.
@@ -35,7 +35,7 @@ from momlint.base.clock import limited, with_timer_paused
 from momlint.base.errors import TooLarge, UsageError
 from momlint.base.phrasing import arrow, counted, joined, listed
 from momlint.checking.advice.corrections import Clues, Corrector, EditedInput
-from momlint.cli import exits, topologies
+from momlint.cli import exit_codes, topologies
 from momlint.cli.console import complain
 from momlint.cli.queries.answers import (
     BridgedAnswer,
@@ -49,6 +49,7 @@ from momlint.cli.queries.answers import (
     table,
 )
 from momlint.cli.queries.bridged_failures import BridgedContext, selected_scenario
+from momlint.cli.queries.check_results import requirement_report
 from momlint.cli.queries.clients import (
     trace_with_clients,
     unless_stopped,
@@ -57,7 +58,6 @@ from momlint.cli.queries.clients import (
     with_routes,
 )
 from momlint.cli.queries.query import FlowQuery
-from momlint.cli.queries.replaying import requirement_report
 from momlint.model.facts.amounts import UNLIMITED, seconds_of
 from momlint.model.failures import Scenario
 from momlint.model.opened import located_gaps, real_location
@@ -120,7 +120,7 @@ def _answer(
         result = None
     if result is None:
         complain("momlint: undecided: there are too many copies or topic names to follow")
-        return exits.UNDECIDED
+        return exit_codes.UNDECIDED
     return _print(query, result)
 
 
@@ -134,7 +134,7 @@ def _print(query: FlowQuery, result: BridgedAnswer) -> int:
     data = colour | ({"failed": [*fail]} if fail else {}) | result.data | chain_data(result.chains)
     requirement_lines, requirement_data = requirement_report(query, result.routes)
     query.print([title, *result.lines, *requirement_lines, *chain_lines(result.chains)], data | requirement_data)
-    return exits.OK if result.success else exits.FINDINGS
+    return exit_codes.OK if result.success else exit_codes.FINDINGS
 
 
 def _best_answer(query: FlowQuery, compute: Callable[[FlowQuery], BridgedAnswer]) -> BridgedAnswer:

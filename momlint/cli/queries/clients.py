@@ -15,8 +15,7 @@ from momlint.base.errors import UsageError
 from momlint.base.phrasing import arrow, counted, listed
 from momlint.cli.queries.answers import BridgedAnswer, Chain, MessageReach, line_data, table
 from momlint.cli.queries.bridged_failures import BridgedContext
-from momlint.cli.queries.query import FlowQuery
-from momlint.cli.queries.replaying import (
+from momlint.cli.queries.check_results import (
     decided,
     destination_of,
     reason_of,
@@ -25,6 +24,7 @@ from momlint.cli.queries.replaying import (
     stop_at_sender,
     stopped_by,
 )
+from momlint.cli.queries.query import FlowQuery
 from momlint.findings.verdict import Condition, Standing
 from momlint.model.facts.clients import ClientCondition, ClientHop, ClientName
 from momlint.model.facts.grants import first_broken, obstacles

@@ -9,7 +9,7 @@ from typing import NamedTuple
 from momlint.base.access import Access, reason
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import arrow, joined
-from momlint.cli import exits
+from momlint.cli import exit_codes
 from momlint.cli.queries.answers import line_data, shorten, table
 from momlint.cli.queries.query import FlowQuery
 from momlint.findings.verdict import Condition, Standing
@@ -56,7 +56,7 @@ def trace(query: FlowQuery, network: ContentNetwork) -> int:
     if arguments.dest is None:
         reached = names.counts({step.path[-1].head for step in hops})
         lines.append(f"reaches {joined(reached) or 'nothing'}")
-        code = exits.OK
+        code = exit_codes.OK
     else:
         arrival = _arrival(query, steps)
         data["arrives"], verdict, code = _outcome(arrival)
@@ -182,8 +182,8 @@ def _arrival(query: FlowQuery, steps: Sequence[_Step]) -> _Step | None:
 def _outcome(arrival: _Step | None) -> tuple[bool | None, str, int]:
     """Return the JSON value of ``arrives``, the verdict in words and the exit code."""
     if arrival is None:
-        return False, "does not arrive", exits.FINDINGS
-    return (True, "arrives", exits.OK) if arrival.is_certain else (None, "may arrive", exits.UNDECIDED)
+        return False, "does not arrive", exit_codes.FINDINGS
+    return (True, "arrives", exit_codes.OK) if arrival.is_certain else (None, "may arrive", exit_codes.UNDECIDED)
 
 
 def _title(query: FlowQuery) -> str:

@@ -40,7 +40,7 @@ from momlint.base.old_files import is_old, plain_name
 from momlint.checking.base_revision import BaseCopy
 from momlint.checking.results import FileResult, add_problem
 from momlint.checking.units import files_of
-from momlint.cli import exits, topologies
+from momlint.cli import exit_codes, topologies
 from momlint.cli.console import Progress, refuse_input, write
 from momlint.cli.queries.evaluating import reports_on
 from momlint.cli.queries.large_tables import PairedSamples, Version
@@ -100,10 +100,10 @@ def diff(arguments: DiffArguments) -> int:
         general = {"text": review_report.text, "json": review_report.json_text, "markdown": review_report.markdown}
         write(general[form](result), arguments.output, force=arguments.force)
     if result.breaking:
-        return exits.FINDINGS
+        return exit_codes.FINDINGS
     strict = arguments.strict or settings.find(arguments.paths[-1] if arguments.paths else os.curdir).strict
     is_unproved = (comparison or result).incomplete or any(section.requirements for section in result.deployments)
-    return exits.UNDECIDED if result.undecided or (strict and is_unproved) else exits.OK
+    return exit_codes.UNDECIDED if result.undecided or (strict and is_unproved) else exit_codes.OK
 
 
 class _Input(NamedTuple):

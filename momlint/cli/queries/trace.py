@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.answers.records import Route, RouteAnswer, Walk
 from momlint.base.phrasing import arrow, counted
-from momlint.cli import exits, topologies
+from momlint.cli import exit_codes, topologies
 from momlint.cli.console import columns
 from momlint.cli.queries.query import FlowQuery, QueryArguments
 from momlint.cli.queries.routed import Distribution, choice_data, selected_scenario
@@ -89,7 +89,7 @@ def _trace_route(query: FlowQuery, answers: RoutedAnswers, goal: int) -> int:
     deliveries = [{"broker": receiver, "topic": arguments.topic, "copies": 1}] if arrives else []
     data = {"failed": [*fail], "loops": loops, "arrives": arrives, "walk": path, "deliveries": deliveries}
     query.print(lines, scenario_data | data | choice_data(topology, answer) | distribution.data)
-    return exits.OK if arrives else exits.FINDINGS
+    return exit_codes.OK if arrives else exit_codes.FINDINGS
 
 
 def _hops(loaded: LoadedTopology, topology: Topology, walk: Walk) -> list[str]:
@@ -162,7 +162,7 @@ def trace_topic(query: FlowQuery, answers: RoutedAnswers, *, is_verbose: bool) -
     arrives = bool(subscribers) and not paths.losses and not distribution.is_lost
     data |= {"failed": [*fail], "loops": paths.loops, "arrives": arrives}
     query.print(lines, data | {"deliveries": paths.deliveries, "losses": paths.losses} | distribution.data)
-    return exits.OK if arrives else exits.FINDINGS
+    return exit_codes.OK if arrives else exit_codes.FINDINGS
 
 
 class _Paths:

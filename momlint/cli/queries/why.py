@@ -23,7 +23,7 @@ from momlint.answers.records import ANSWER_SECONDS, Crossing, Route, RouteAnswer
 from momlint.base.decimals import written
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import arrow, counted, joined
-from momlint.cli import exits, topologies
+from momlint.cli import exit_codes, topologies
 from momlint.cli.queries.answers import Chain, broken_conditions, chain_data, chain_lines, chains_of, table
 from momlint.cli.queries.query import FlowQuery, QueryArguments
 from momlint.cli.queries.routed import Distribution, choice_data, selected_scenario, tie_data
@@ -95,7 +95,7 @@ def _why_routed(query: FlowQuery, route: Route, engine: Engine) -> int:
     lines = [title + selected.when, *selected.notes, *describe_moves(topology, moves)]
     lines += [*answer.lines, *chain_lines(answer.chains)]
     query.print(lines, data | answer.data | chain_data(answer.chains))
-    return exits.OK if answer.success else exits.FINDINGS
+    return exit_codes.OK if answer.success else exit_codes.FINDINGS
 
 
 class _Answer(NamedTuple):

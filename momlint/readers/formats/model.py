@@ -21,8 +21,8 @@ from momlint.source.origin import Origin, Sourced
 from momlint.source.values import Scalar, Table
 
 if TYPE_CHECKING:
-    from momlint.readers.formats.exchange import Joinable
     from momlint.readers.formats.setups import Setup
+    from momlint.readers.formats.stack_outputs import Joinable
 
 #: The reason and the advice for a broker that momlint cannot read in any packaging.
 NO_READER = "momlint has no reader for its image"

@@ -7,10 +7,10 @@ from typing import Any, NamedTuple
 
 from momlint.base.access import Access
 from momlint.base.loading import load
-from momlint.readers.formats.exchange import ValueExchange
 from momlint.readers.formats.model import Project
 from momlint.readers.formats.packaging import Adapter
 from momlint.readers.formats.resources import Resource
+from momlint.readers.formats.stack_outputs import ValueExchange
 
 
 class ResourceSet(NamedTuple):

@@ -18,7 +18,7 @@ from momlint.readers.formats.callers import files_matching
 from momlint.readers.formats.compose import MAIN_NAMES
 from momlint.readers.formats.compose.build_commands import constants, substitute
 from momlint.readers.formats.filesystem import open_source
-from momlint.readers.formats.printed import without_printed
+from momlint.readers.formats.printed_text import without_printed
 from momlint.source.values import Invalid, PackagingFile, Scalar, Table, Value, folder_of, join, text_at
 from momlint.source.yaml_values import parse_values
 

@@ -22,7 +22,7 @@ from momlint.findings import Problem
 from momlint.readers.formats import compose
 from momlint.readers.formats.known_products import Products
 from momlint.readers.formats.packaging import KIND, MANIFESTS, RENDER, LinkSignature, Unread
-from momlint.readers.formats.printed import blanked
+from momlint.readers.formats.printed_text import blanked
 from momlint.readers.formats.searched_folders import LOCK_FILES
 from momlint.source.decoding import Text, decode
 from momlint.source.gaps import gap
@@ -228,7 +228,7 @@ def without_comments(name: str, kind: str, text: str) -> str:
 
 def _search(signature: LinkSignature, name: str, kind: str, code: str) -> int | None:
     """Return the offset at which a signature matches `code`, or None."""
-    from momlint.readers.formats.printed import without_printed
+    from momlint.readers.formats.printed_text import without_printed
 
     if signature.is_command:
         code = without_printed(name, code) if kind == "script" and _has_shell_syntax(name) else code

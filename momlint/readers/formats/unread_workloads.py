@@ -102,7 +102,7 @@ def find(file: str, data: bytes, products: Products) -> list[UnreadWorkload]:
     packaging = _packaging_of(file, data, products)
     if packaging is None or not products.distributions.may_concern(data.decode("latin-1")):
         return []
-    from momlint.readers.formats.printed import without_printed
+    from momlint.readers.formats.printed_text import without_printed
 
     text = decode(data)[0]
     code = without_comments(file, "yaml", text.text)

@@ -37,7 +37,7 @@ from momlint.readers.formats.ansible.roles import (
     role_meta,
 )
 from momlint.readers.formats.ansible.services import record_settings
-from momlint.readers.formats.ansible.starts import PlaybookCommand
+from momlint.readers.formats.ansible.start_commands import PlaybookCommand
 from momlint.readers.formats.ansible.tasks import (
     COMMANDS,
     FREE_FORM,

@@ -26,7 +26,7 @@ from momlint.readers.formats.ansible.outlines import ANY, EntryOutline, EntryOut
 from momlint.readers.formats.ansible.playbooks import PassScope, PlaybookRun
 from momlint.readers.formats.ansible.repository import AnsibleRepository, UnreadVariables, tables
 from momlint.readers.formats.ansible.services import add_applications, add_services, starts_containers
-from momlint.readers.formats.ansible.starts import PlaybookCommand, PlaybookCommands, settings
+from momlint.readers.formats.ansible.start_commands import PlaybookCommand, PlaybookCommands, settings
 from momlint.readers.formats.ansible.tasks import ManagedHost, unsupported
 from momlint.readers.formats.ansible.variables import EvaluatedValue, Evaluation, Layer, extra_value
 from momlint.readers.formats.known_products import Products

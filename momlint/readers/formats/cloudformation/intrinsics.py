@@ -21,9 +21,9 @@ from momlint.base.loading import load
 from momlint.base.phrasing import phrase
 from momlint.readers.formats.allow_lists import allow_lists
 from momlint.readers.formats.conditions import Guard, both, digest, either, equals, implies, is_possible, opposite
-from momlint.readers.formats.exchange import ExchangeKey, Provided, ValueExchange
 from momlint.readers.formats.known_products import Products
 from momlint.readers.formats.resources import Attribute, Attributes, Resource, text_of
+from momlint.readers.formats.stack_outputs import ExchangeKey, Provided, ValueExchange
 from momlint.readers.formats.strings import (
     Derived,
     LocatedString,

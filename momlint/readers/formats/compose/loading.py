@@ -11,7 +11,7 @@ from momlint.findings import Problem
 from momlint.readers.formats.allow_lists import unlisted_keys
 from momlint.readers.formats.compose.merging import merge, normalise
 from momlint.readers.formats.compose.sources import Sources
-from momlint.readers.formats.compose.starts import ComposeCommand
+from momlint.readers.formats.compose.start_commands import ComposeCommand
 from momlint.readers.formats.compose.variables import (
     assigned,
     interpolate,

@@ -31,7 +31,7 @@ from momlint.readers.formats.compose.networks import claims_of, replicas
 from momlint.readers.formats.compose.selection import FileSelection
 from momlint.readers.formats.compose.services import is_scaled_to_zero, read_services
 from momlint.readers.formats.compose.sources import EXACT_INPUT
-from momlint.readers.formats.compose.starts import ComposeCommand, commands_for, env_files_in
+from momlint.readers.formats.compose.start_commands import ComposeCommand, commands_for, env_files_in
 from momlint.readers.formats.filesystem import ContainerFiles, exists, files_below
 from momlint.readers.formats.known_products import Products
 from momlint.readers.formats.model import Project, Service, StartFault

@@ -20,8 +20,8 @@ from typing import Any, Final
 from momlint.base.loading import load
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
-from momlint.readers.formats.helm.actions import DEFINITION, HELPER_CALL, actions_in, is_test, value_paths
 from momlint.readers.formats.helm.charts import Chart, Dependency
+from momlint.readers.formats.helm.template_actions import DEFINITION, HELPER_CALL, actions_in, is_test, value_paths
 from momlint.readers.formats.kubernetes import WORKLOADS, document_ranges
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject
 from momlint.readers.formats.kubernetes.model.workloads import pod_labels, selector

@@ -13,8 +13,8 @@ from functools import cached_property
 from typing import Final
 
 from momlint.findings import Span
-from momlint.readers.formats.helm.actions import ACTION, HELPER_CALL
 from momlint.readers.formats.helm.releases import HelmChartRelease, values_of
+from momlint.readers.formats.helm.template_actions import ACTION, HELPER_CALL
 from momlint.readers.formats.kubernetes.model.mappings import build, merged
 from momlint.readers.formats.kubernetes.rendering.output import Locator
 from momlint.source.decoding import Text

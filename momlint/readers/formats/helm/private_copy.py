@@ -16,9 +16,9 @@ from typing import Any, Final, NamedTuple
 
 from momlint.readers.formats.guesses import GuessKind
 from momlint.readers.formats.helm.absent_dependencies import StandIns
-from momlint.readers.formats.helm.actions import ACTION, actions_in, value_paths
 from momlint.readers.formats.helm.charts import TEMPLATE, Chart
 from momlint.readers.formats.helm.releases import HelmChartRelease
+from momlint.readers.formats.helm.template_actions import ACTION, actions_in, value_paths
 from momlint.readers.formats.kubernetes.rendering.programs import Renderer, RenderError
 from momlint.source.generated_text import TextBuilder
 from momlint.source.values import YAML_BOOLEANS, Scalar, Table, rewritten

@@ -24,7 +24,6 @@ from momlint.findings import Problem
 from momlint.readers.formats.filesystem import open_source
 from momlint.readers.formats.guesses import Guess, GuessKind
 from momlint.readers.formats.helm.absent_dependencies import DOWNLOAD, StandIns, mark_unknown_blocks
-from momlint.readers.formats.helm.actions import actions_in
 from momlint.readers.formats.helm.charts import TEMPLATE, Chart, has_links, starts_broker, values_text
 from momlint.readers.formats.helm.dependencies import (
     dependency_release,
@@ -35,6 +34,7 @@ from momlint.readers.formats.helm.dependencies import (
 from momlint.readers.formats.helm.printed_values import PrintedValues
 from momlint.readers.formats.helm.private_copy import API_QUESTION, EVERY_VALUE, LOOKUP, PrivateCopy, deciding_versions
 from momlint.readers.formats.helm.releases import PASS_VALUES, HelmChartRelease, value_layers, values_of
+from momlint.readers.formats.helm.template_actions import actions_in
 from momlint.readers.formats.kubernetes.building.installations import InstalledObjects
 from momlint.readers.formats.kubernetes.discovery.repository import text_of
 from momlint.readers.formats.kubernetes.model.mappings import merged

@@ -12,9 +12,9 @@ from typing import Final
 
 from momlint.readers.formats.distributions import Distribution
 from momlint.readers.formats.filesystem import open_source
-from momlint.readers.formats.helm.actions import ACTION
 from momlint.readers.formats.helm.charts import TEMPLATE, Chart, Dependency
 from momlint.readers.formats.helm.releases import HelmChartRelease, values_of
+from momlint.readers.formats.helm.template_actions import ACTION
 from momlint.readers.formats.helm.values import detect as has_values_reader
 from momlint.readers.formats.kubernetes import WORKLOADS, document_ranges
 from momlint.readers.formats.kubernetes.discovery.unread_workloads import (

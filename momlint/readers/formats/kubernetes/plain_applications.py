@@ -22,9 +22,9 @@ from momlint.readers.formats.kubernetes.building.applications import scaler_refe
 from momlint.readers.formats.kubernetes.building.installations import InstalledObjects, application_projects
 from momlint.readers.formats.kubernetes.commands.evaluation import DeploymentScripts
 from momlint.readers.formats.kubernetes.commands.instances import deployed
-from momlint.readers.formats.kubernetes.kustomize.direct import after_sync, unsupported_in
+from momlint.readers.formats.kubernetes.kustomize.evaluation import after_sync, unsupported_in
 from momlint.readers.formats.kubernetes.kustomize.patching import Patcher
-from momlint.readers.formats.kubernetes.kustomize.plain import is_omitted
+from momlint.readers.formats.kubernetes.kustomize.plain_manifests import is_omitted
 from momlint.readers.formats.kubernetes.kustomize.syncs import Sync, Syncs
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject
 from momlint.readers.formats.kubernetes.parsing.manifests import Manifest, is_template, may_hold_value, read_manifest

@@ -18,7 +18,12 @@ from momlint.readers.formats.kubernetes.discovery.remote_charts import RemoteCha
 from momlint.readers.formats.kubernetes.discovery.repository import ManifestRepository
 from momlint.readers.formats.kubernetes.grouping import groups, plain_scope
 from momlint.readers.formats.kubernetes.kustomize.overlays import read_overlays
-from momlint.readers.formats.kubernetes.kustomize.plain import is_omitted, is_unlisted_patch, mark_omitted, synced
+from momlint.readers.formats.kubernetes.kustomize.plain_manifests import (
+    is_omitted,
+    is_unlisted_patch,
+    mark_omitted,
+    synced,
+)
 from momlint.readers.formats.kubernetes.kustomize.syncs import Syncs
 from momlint.readers.formats.kubernetes.kustomize.tree import KustomizationTree
 from momlint.readers.formats.kubernetes.parsing.manifests import (

@@ -31,12 +31,12 @@ from momlint.readers.formats.compose.build_commands import constants, substitute
 from momlint.readers.formats.compose.dockerfile import is_dockerfile
 from momlint.readers.formats.compose.images import BuiltImage, add_built_image, build_image
 from momlint.readers.formats.compose.sources import Sources
-from momlint.readers.formats.compose.starts import assigned_in, exported_by, words_of
+from momlint.readers.formats.compose.start_commands import assigned_in, exported_by, words_of
 from momlint.readers.formats.containers import Container
 from momlint.readers.formats.filesystem import ContainerFiles, listing, names_in, open_source
 from momlint.readers.formats.known_products import Products
 from momlint.readers.formats.model import Project, Service
-from momlint.readers.formats.printed import without_printed
+from momlint.readers.formats.printed_text import without_printed
 from momlint.readers.formats.scripts import SUFFIXES, api_calls, concerns_brokers, detect, writes_links
 from momlint.readers.formats.scripts.certainty import for_one_machine, open_guards, shared_subcommand, undecided
 from momlint.readers.formats.scripts.launches import BrokerLaunch, launches, other_containers

@@ -11,13 +11,13 @@ from momlint.base.phrasing import phrase
 from momlint.readers.formats.callers import files_matching
 from momlint.readers.formats.cloudformation.intrinsics import TemplateStack
 from momlint.readers.formats.cloudformation.projects import read_template
-from momlint.readers.formats.exchange import ExchangeKey
 from momlint.readers.formats.filesystem import open_source
 from momlint.readers.formats.known_products import Products
 from momlint.readers.formats.model import Project
 from momlint.readers.formats.serverless import EVENT_NAMES, LINK_WORDS, PROGRAMS
 from momlint.readers.formats.serverless.templates import PACKAGE_HELP, ServerlessService
 from momlint.readers.formats.serverless.variables import ServiceVariables, symbol_name
+from momlint.readers.formats.stack_outputs import ExchangeKey
 from momlint.readers.formats.unread import leftovers
 from momlint.source.gaps import Effect, gap
 from momlint.source.garbage_collector import collector_paused

@@ -12,8 +12,8 @@ from functools import partial
 from typing import Any
 
 from momlint.base.read_cache import real_path
-from momlint.readers.formats.exchange import ExchangeKey, Provided, ValueExchange
 from momlint.readers.formats.resources import Attributes
+from momlint.readers.formats.stack_outputs import ExchangeKey, Provided, ValueExchange
 from momlint.readers.formats.terraform import MODULE_SUFFIXES, is_plan
 from momlint.readers.formats.terraform.bodies import Body
 from momlint.readers.formats.terraform.evaluation import reference_name

@@ -201,7 +201,7 @@ def pairing_doubt(client: ClientEnd, broker: NetworkEnd, workspace: Workspace) -
 
 
 def _scripts_starting(file: str, workspace: Workspace) -> set[str]:
-    from momlint.readers.formats.compose.starts import commands_for
+    from momlint.readers.formats.compose.start_commands import commands_for
 
     access = workspace.access(file)
     access.excludes = workspace.excludes

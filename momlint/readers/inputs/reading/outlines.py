@@ -35,7 +35,7 @@ from momlint.source.decoding import Text
 from momlint.source.workspace import Workspace, attempt, attempt_files
 
 if TYPE_CHECKING:
-    from momlint.readers.formats.exchange import Joinable
+    from momlint.readers.formats.stack_outputs import Joinable
 
 
 _NO_TEXT = Text("")

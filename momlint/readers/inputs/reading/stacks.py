@@ -14,8 +14,8 @@ from momlint.base.fingerprints import fingerprint, traced
 from momlint.base.loading import load
 from momlint.base.tracing import UNREPEATABLE, StepTrace, current_store, note_queries
 from momlint.model.units import Joined, Package
-from momlint.readers.formats.exchange import summarised
 from momlint.readers.formats.model import Project, Service
+from momlint.readers.formats.stack_outputs import summarised
 from momlint.readers.inputs.reading.outlines import SealedProject, keep_for_check, unsealed
 from momlint.readers.inputs.reading.steps import ReadingStep, run_steps
 from momlint.source.decoding import decode
@@ -52,7 +52,7 @@ def with_joined(projects: Mapping[Package, Project | None], workspace: Workspace
 
 
 class _Details:
-    """Implements `momlint.readers.formats.exchange.Details`. The cache keeps the answers about sealed projects."""
+    """Implements `momlint.readers.formats.stack_outputs.Details`. The cache keeps the answers about sealed projects."""
 
     def __init__(self, projects: Sequence[Project], workspace: Workspace) -> None:
         self._projects, self._workspace = projects, workspace

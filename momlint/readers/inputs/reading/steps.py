@@ -30,8 +30,8 @@ from momlint.base.read_cache import once_per_run
 from momlint.base.spreading import spread
 from momlint.base.tracing import UNREPEATABLE, Query, StepTrace, current_store
 from momlint.model.network.protocols import Family
-from momlint.readers.formats.exchange import Dropped, summarised
 from momlint.readers.formats.model import Project
+from momlint.readers.formats.stack_outputs import Dropped, summarised
 from momlint.readers.formats.strings import LocatedString
 from momlint.readers.inputs.reading.outlines import Seal, Whole, seal_of, stand_in, with_broker
 from momlint.readers.products.registry import FAMILIES

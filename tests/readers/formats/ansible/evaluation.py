@@ -11,7 +11,7 @@ from momlint.base.access import Access
 from momlint.readers.formats.ansible.outlines import EntryOutlines
 from momlint.readers.formats.ansible.projects import InventoryPlaybooks
 from momlint.readers.formats.ansible.repository import AnsibleRepository
-from momlint.readers.formats.ansible.starts import PlaybookCommand, PlaybookCommands
+from momlint.readers.formats.ansible.start_commands import PlaybookCommand, PlaybookCommands
 from momlint.readers.inputs.packagings import known_products
 
 

@@ -8,7 +8,7 @@ import pytest
 import yaml
 
 from momlint.base.access import Access
-from momlint.readers.formats.kubernetes.kustomize.direct import KustomizeBuild
+from momlint.readers.formats.kubernetes.kustomize.evaluation import KustomizeBuild
 from momlint.readers.formats.kubernetes.kustomize.tree import KustomizationTree
 from momlint.readers.inputs.packagings import known_products
 from momlint.source.values import Table

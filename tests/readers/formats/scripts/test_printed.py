@@ -2,7 +2,7 @@
 
 import pytest
 
-from momlint.readers.formats.printed import without_printed
+from momlint.readers.formats.printed_text import without_printed
 from tests.support.repositories import check, mosquitto, verdict, write
 
 UP = "docker compose up --scale hub=2"

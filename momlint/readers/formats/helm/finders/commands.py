@@ -22,7 +22,7 @@ from momlint.readers.formats.known_products import Products
 from momlint.readers.formats.kubernetes.commands.evaluation import MAX_CHARACTERS, evaluate
 from momlint.readers.formats.kubernetes.discovery.gitops import known, save_output
 from momlint.readers.formats.kubernetes.discovery.repository import YAML, ManifestRepository, words_of
-from momlint.readers.formats.printed import without_printed
+from momlint.readers.formats.printed_text import without_printed
 from momlint.readers.formats.scripts.runs import ROOT
 from momlint.readers.formats.scripts.shell.options import CommandOptions
 from momlint.readers.formats.scripts.shell.strings import Str

@@ -26,8 +26,8 @@ from momlint.readers.formats.distributions import APPLICATION
 from momlint.readers.formats.known_products import Products
 from momlint.readers.formats.kubernetes import AUTOSCALER, CONFIG_KINDS, EXTERNAL_SECRET, WORKLOADS, operators
 from momlint.readers.formats.kubernetes.addresses.claims import claims_of
-from momlint.readers.formats.kubernetes.addresses.missed_pods import add_missed_pods
 from momlint.readers.formats.kubernetes.addresses.networks import PodSelection, connect
+from momlint.readers.formats.kubernetes.addresses.service_mistakes import add_missed_pods
 from momlint.readers.formats.kubernetes.charts.releases import may_be_derived
 from momlint.readers.formats.kubernetes.containers import Started, start
 from momlint.readers.formats.kubernetes.discovery.repository import ManifestRepository

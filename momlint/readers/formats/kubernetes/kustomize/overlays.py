@@ -24,7 +24,7 @@ from momlint.readers.formats.kubernetes.building.installations import (
 )
 from momlint.readers.formats.kubernetes.discovery.repository import ManifestRepository, environment_of, text_of
 from momlint.readers.formats.kubernetes.discovery.unread_workloads import documents_in, failed, unread_documents
-from momlint.readers.formats.kubernetes.kustomize.direct import (
+from momlint.readers.formats.kubernetes.kustomize.evaluation import (
     KustomizeBuild,
     first_affix,
     first_unsupported,

@@ -28,10 +28,10 @@ from momlint.readers.formats.scripts.shell.expansion import (
 )
 from momlint.readers.formats.scripts.shell.instances import is_first_start
 from momlint.readers.formats.scripts.shell.patterns import is_decidable, matches
+from momlint.readers.formats.scripts.shell.resource_settings import TUNING, without_tuning
 from momlint.readers.formats.scripts.shell.state import BranchGuard, BranchOutcome, Jump, Shell, ShellState, Variable
 from momlint.readers.formats.scripts.shell.strings import MARKER, Str
 from momlint.readers.formats.scripts.shell.syntax import Parameter, ShellStatement, Status
-from momlint.readers.formats.scripts.shell.tuning import TUNING, without_tuning
 
 #: The number of passes after which a `while true` loop that sleeps counts as endless.
 _MAX_ENDLESS = 100

@@ -16,10 +16,10 @@ from momlint.base.loading import load
 from momlint.readers.formats.packaging import Generator
 from momlint.readers.formats.scripts.shell.options import CommandOptions
 from momlint.readers.formats.scripts.shell.patterns import regex
+from momlint.readers.formats.scripts.shell.resource_settings import without_tuning
 from momlint.readers.formats.scripts.shell.state import Shell
 from momlint.readers.formats.scripts.shell.strings import MARKER, Str
 from momlint.readers.formats.scripts.shell.syntax import Status
-from momlint.readers.formats.scripts.shell.tuning import without_tuning
 
 _ADDRESS = r"[1-9][0-9]{0,8}|\$|/(?:[^/\\]|\\.)++/"
 _FIELD = r"(?:\\.|(?!(?P=mark))[^\\])"

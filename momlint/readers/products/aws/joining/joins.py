@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Hashable, Sequence
 from typing import NamedTuple, TypeAlias
 
-from momlint.readers.formats.exchange import ExchangeKey
+from momlint.readers.formats.stack_outputs import ExchangeKey
 from momlint.readers.formats.strings import LocatedString
 from momlint.readers.products.aws.arns import AccountRegion
 from momlint.readers.products.aws.model import Entity, Kind

@@ -10,9 +10,9 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from functools import cache
 
-from momlint.readers.formats.exchange import Details, ExchangeKey
 from momlint.readers.formats.model import Project
 from momlint.readers.formats.resources import REFERENCE
+from momlint.readers.formats.stack_outputs import Details, ExchangeKey
 from momlint.readers.formats.strings import Derived
 from momlint.readers.products.aws.arns import AccountRegion
 from momlint.readers.products.aws.identity import Identity, identity_of

@@ -27,8 +27,8 @@ from itertools import chain
 from typing import Literal, NamedTuple, TypeAlias
 
 from momlint.base.search import reachable
-from momlint.readers.formats.exchange import Details, ExchangeKey, KeyKind, ProjectGroup
 from momlint.readers.formats.model import Project
+from momlint.readers.formats.stack_outputs import Details, ExchangeKey, KeyKind, ProjectGroup
 from momlint.readers.products.aws.identity import Identity, same_place
 from momlint.readers.products.aws.joining.joins import Join, MergePlan, NameJoin, Opening, ValueJoin
 from momlint.readers.products.aws.joining.members import Roster

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from momlint.readers.formats.exchange import ExchangeKey
+from momlint.readers.formats.stack_outputs import ExchangeKey
 from momlint.readers.products.aws.arns import AccountRegion
 from momlint.readers.products.aws.identity import Identity
 from momlint.readers.products.aws.model import Kind
@@ -75,5 +75,5 @@ class MemberSummary(NamedTuple):
     #: All entities that can receive a grant, if it may be a consumer. This saves a join from reading it again.
     holders: tuple[Holder, ...] | None
     files_with_grants: frozenset[str]
-    #: See `momlint.readers.formats.exchange.ValueExchange`.
+    #: See `momlint.readers.formats.stack_outputs.ValueExchange`.
     is_unit: bool

@@ -12,10 +12,10 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import TypeVar
 
-from momlint.readers.formats.exchange import ExchangeKey, Joinable, KeyKind, Provided, ValueExchange
 from momlint.readers.formats.model import Project
 from momlint.readers.formats.resource_sets import ResourceSet
 from momlint.readers.formats.resources import REFERENCE, Attribute, Attributes, Resource, strings_in
+from momlint.readers.formats.stack_outputs import ExchangeKey, Joinable, KeyKind, Provided, ValueExchange
 from momlint.readers.formats.strings import Derived, LocatedString, placeholder
 from momlint.readers.products.aws.model import AwsStack, Entity, Kind
 from momlint.readers.products.aws.packaging.attributes import text

@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.base.errors import UsageError
-from momlint.cli import exits
+from momlint.cli import exit_codes
 from momlint.cli.console import coloured, columns, complain, write
 from momlint.findings import Severity
 from momlint.readers.inputs.discovery import discover
@@ -147,7 +147,7 @@ def write_certificate(certificate: str, report: Report, code: int, *, force: boo
         complain(f"momlint: error: {reason}")
     if report.uncertified or not report.certificates:
         complain(f"momlint: error: {certificate} is not written: a certificate must cover every topology")
-        return exits.FAULT
+        return exit_codes.FAULT
     from momlint.cli.output_files import FileKind
     from momlint.prove.certificates.routed.form import write as certificate_of
 

@@ -15,7 +15,7 @@ from momlint.base.phrasing import phrase
 from momlint.readers.formats.kubernetes import KUSTOMIZATIONS
 from momlint.readers.formats.kubernetes.discovery.gitops import save_output
 from momlint.readers.formats.kubernetes.discovery.repository import ManifestRepository, text_of
-from momlint.readers.formats.kubernetes.kustomize.direct import after_sync, unsupported_in
+from momlint.readers.formats.kubernetes.kustomize.evaluation import after_sync, unsupported_in
 from momlint.readers.formats.kubernetes.kustomize.patching import Patcher
 from momlint.readers.formats.kubernetes.kustomize.syncs import Sync, Syncs
 from momlint.readers.formats.kubernetes.kustomize.tree import KustomizationTree

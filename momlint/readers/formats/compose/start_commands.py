@@ -96,7 +96,7 @@ def env_files_in(folder: str, access: Access) -> Iterator[ComposeCommand]:
 
 def _commands(source: PackagingFile, access: Access) -> Iterator[ComposeCommand]:
     """Yield the Compose commands in a file, each with the folder, variables and env files that it runs with."""
-    from momlint.readers.formats.printed import without_printed
+    from momlint.readers.formats.printed_text import without_printed
 
     text = _joined(source.text.text)
     if not any(word in text for word in ("docker", "podman", "nerdctl", "$")):
