@@ -1,8 +1,11 @@
-"""Selects the inputs and the units that a change can affect.
+"""Reads the base revision for ``check --base``, and selects the files that its comparison needs.
 
-Reads a copy of the base revision with the settings of a run. Its files have the same names as in the work tree.
+With ``--base main``, `BaseCopy` reads a temporary copy of ``main`` with the settings of the run. Its files have the
+same relative names as in the work tree, so ``conf/hub.conf`` means the old file inside `BaseCopy.entered`.
 
-Defines the arguments of a run that the comparison uses.
+The other functions limit what is read. For example, `connected_files` extends an edited file to the deployments that
+read it, and to those that share a file with them. `momlint.comparison` and `momlint.deployments.changes` then compare
+the two revisions.
 """
 
 from __future__ import annotations
@@ -36,74 +39,50 @@ _TERRAFORM_SUFFIXES = (*MODULE_SUFFIXES, *VARIABLE_SUFFIXES)
 _UNGROUPED_FORMATS = frozenset(("terraform", "cloudformation", "serverless"))
 
 
-def is_terraform(file: str) -> bool:
-    """Return whether a file belongs to a module. A plan does not."""
-    return file.endswith(_TERRAFORM_SUFFIXES)
+class ReadingSettings(NamedTuple):
+    """The settings that decide what a run reads. They are as in `momlint.source.workspace.Workspace`."""
+
+    variables: dict[str, str]
+    images: tuple[tuple[str, str], ...]
+    exclude: tuple[tuple[str, str], ...]
 
 
-def may_supply_values(file: str) -> bool:
-    """Return whether a file's name suggests that an input reads it."""
-    return file.endswith(_DATA_SUFFIXES) or is_terraform(file)
+class GateSettings(NamedTuple):
+    """The settings that decide which findings fail a run. Most are as in `momlint.checking.options.Options`.
+
+    `file` is the settings file, and `custom_rules` has the codes of the custom rules whose findings are errors.
+    """
+
+    file: str | None
+    fail_on: str
+    select: tuple[str, ...]
+    ignore: tuple[str, ...]
+    per_file_ignores: Mapping[str, tuple[str, ...]]
+    severities: tuple[tuple[str, str], ...]
+    baseline: Baseline
+    baseline_file: str | None
+    custom_rules: frozenset[str]
 
 
-def packaging_files(units: Iterable[Unit]) -> dict[str, str]:
-    """Return the kinds of the files that topology files name. They may be outside the paths of the run."""
-    described = (unit for unit in units if isinstance(unit, Deployment) and unit.described_by)
-    packages = (member for unit in described for package in unit.packages for member in package.members)
-    return {file: package.format for package in packages for file in package.files}
+class ComparisonArguments(NamedTuple):
+    """The paths of a run, with defaults applied, and the options of ``check`` that have these names."""
 
-
-def is_grouped(unit: Unit) -> bool:
-    """Return whether the comparison needs a unit to find its objects."""
-    if isinstance(unit, str) or unit.loose or not unit.packages:
-        return True
-    return any(package.format not in _UNGROUPED_FORMATS for package in unit.packages)
-
-
-def grouped_inputs(kinds: Mapping[str, str], new_units: Sequence[Unit]) -> dict[str, str]:
-    """Return the inputs of the base from which the comparison builds units."""
-    deployments = [unit for unit in new_units if isinstance(unit, Deployment)]
-    needed = {file for unit in deployments if is_grouped(unit) for file in unit.files}
-    descriptions = {unit.described_by.file for unit in deployments if unit.described_by}
-    return {
-        file: kind
-        for file, kind in kinds.items()
-        if file in needed or not (kind in _UNGROUPED_FORMATS or file in descriptions)
-    }
-
-
-def names_in(unit: Unit, workspace: Workspace) -> set[str]:
-    """Return the files of a unit and the targets of its links, with the same names in both revisions."""
-    names = {*map(relative_name, files_of(unit, workspace))}
-    return names if isinstance(unit, str) else names.union(unit.files)
-
-
-def connected_files(edited: Collection[str], units: Sequence[set[str]]) -> set[str]:
-    """Return the edited files, and the files of the old and new units that shared files connect to them."""
-    users: dict[str, list[int]] = defaultdict(list)
-    for number, files in enumerate(units):
-        for file in files:
-            users[file].append(number)
-
-    def readers(files: Iterable[str]) -> list[int]:
-        return [number for file in files for number in users.pop(file, ())]
-
-    reached = reachable(readers(edited), lambda number: readers(units[number]))
-    return {*edited}.union(*(units[number] for number in reached))
-
-
-def is_within(file: str, paths: Collection[str]) -> bool:
-    """Return whether a file is one of some real paths, or is below one."""
-    return any(path in paths for path in enclosing_paths(file))
-
-
-def enclosing_paths(file: str) -> Iterator[str]:
-    """Yield the real path of a file, and then that of each folder above it."""
-    path = real_path(file)
-    yield path
-    while (parent := os.path.dirname(path)) != path:
-        yield parent
-        path = parent
+    paths: Sequence[str]
+    base: str | None
+    changed: bool
+    inputs_only: bool
+    force_exclude: bool
+    values: Sequence[str]
+    var: Sequence[str]
+    var_file: Sequence[str]
+    #: Returns the merged values of some variable files. It raises `UsageError` if one is invalid.
+    read_variables: Callable[[Sequence[str]], dict[str, str]]
+    config: str | None
+    #: Returns the settings for some paths. Its second argument locates the files that the options name. It raises
+    #: `UsageError` if the settings are invalid.
+    read_settings: Callable[[Sequence[str], Callable[[str], str]], ReadingSettings]
+    #: Likewise.
+    read_gate: Callable[[Sequence[str], Callable[[str], str]], GateSettings]
 
 
 class BaseCopy:
@@ -229,47 +208,71 @@ def text_of(file: str, workspace: Workspace) -> Text | None:
     return text
 
 
-class ReadingSettings(NamedTuple):
-    """The settings that decide what a run reads. They are as in `momlint.source.workspace.Workspace`."""
-
-    variables: dict[str, str]
-    images: tuple[tuple[str, str], ...]
-    exclude: tuple[tuple[str, str], ...]
+def is_terraform(file: str) -> bool:
+    """Return whether a file belongs to a module. A plan does not."""
+    return file.endswith(_TERRAFORM_SUFFIXES)
 
 
-class GateSettings(NamedTuple):
-    """The settings that decide which findings fail a run. Most are as in `momlint.checking.options.Options`.
-
-    `file` is the settings file, and `custom_rules` has the codes of the custom rules whose findings are errors.
-    """
-
-    file: str | None
-    fail_on: str
-    select: tuple[str, ...]
-    ignore: tuple[str, ...]
-    per_file_ignores: Mapping[str, tuple[str, ...]]
-    severities: tuple[tuple[str, str], ...]
-    baseline: Baseline
-    baseline_file: str | None
-    custom_rules: frozenset[str]
+def may_supply_values(file: str) -> bool:
+    """Return whether a file's name suggests that an input reads it."""
+    return file.endswith(_DATA_SUFFIXES) or is_terraform(file)
 
 
-class ComparisonArguments(NamedTuple):
-    """The paths of a run, with defaults applied, and the options of ``check`` that have these names."""
+def packaging_files(units: Iterable[Unit]) -> dict[str, str]:
+    """Return the kinds of the files that topology files name. They may be outside the paths of the run."""
+    described = (unit for unit in units if isinstance(unit, Deployment) and unit.described_by)
+    packages = (member for unit in described for package in unit.packages for member in package.members)
+    return {file: package.format for package in packages for file in package.files}
 
-    paths: Sequence[str]
-    base: str | None
-    changed: bool
-    inputs_only: bool
-    force_exclude: bool
-    values: Sequence[str]
-    var: Sequence[str]
-    var_file: Sequence[str]
-    #: Returns the merged values of some variable files. It raises `UsageError` if one is invalid.
-    read_variables: Callable[[Sequence[str]], dict[str, str]]
-    config: str | None
-    #: Returns the settings for some paths. Its second argument locates the files that the options name. It raises
-    #: `UsageError` if the settings are invalid.
-    read_settings: Callable[[Sequence[str], Callable[[str], str]], ReadingSettings]
-    #: Likewise.
-    read_gate: Callable[[Sequence[str], Callable[[str], str]], GateSettings]
+
+def is_grouped(unit: Unit) -> bool:
+    """Return whether the comparison needs a unit to find its objects."""
+    if isinstance(unit, str) or unit.loose or not unit.packages:
+        return True
+    return any(package.format not in _UNGROUPED_FORMATS for package in unit.packages)
+
+
+def grouped_inputs(kinds: Mapping[str, str], new_units: Sequence[Unit]) -> dict[str, str]:
+    """Return the inputs of the base from which the comparison builds units."""
+    deployments = [unit for unit in new_units if isinstance(unit, Deployment)]
+    needed = {file for unit in deployments if is_grouped(unit) for file in unit.files}
+    descriptions = {unit.described_by.file for unit in deployments if unit.described_by}
+    return {
+        file: kind
+        for file, kind in kinds.items()
+        if file in needed or not (kind in _UNGROUPED_FORMATS or file in descriptions)
+    }
+
+
+def names_in(unit: Unit, workspace: Workspace) -> set[str]:
+    """Return the files of a unit and the targets of its links, with the same names in both revisions."""
+    names = {*map(relative_name, files_of(unit, workspace))}
+    return names if isinstance(unit, str) else names.union(unit.files)
+
+
+def connected_files(edited: Collection[str], units: Sequence[set[str]]) -> set[str]:
+    """Return the edited files, and the files of the old and new units that shared files connect to them."""
+    users: dict[str, list[int]] = defaultdict(list)
+    for number, files in enumerate(units):
+        for file in files:
+            users[file].append(number)
+
+    def readers(files: Iterable[str]) -> list[int]:
+        return [number for file in files for number in users.pop(file, ())]
+
+    reached = reachable(readers(edited), lambda number: readers(units[number]))
+    return {*edited}.union(*(units[number] for number in reached))
+
+
+def is_within(file: str, paths: Collection[str]) -> bool:
+    """Return whether a file is one of some real paths, or is below one."""
+    return any(path in paths for path in enclosing_paths(file))
+
+
+def enclosing_paths(file: str) -> Iterator[str]:
+    """Yield the real path of a file, and then that of each folder above it."""
+    path = real_path(file)
+    yield path
+    while (parent := os.path.dirname(path)) != path:
+        yield parent
+        path = parent

@@ -1,3 +1,17 @@
+"""Separates the findings that the baseline lists from the new ones.
+
+A baseline is a file of accepted findings. Each entry has a *key*: the finding's file, its rule code, and its data as
+JSON text or as a digest. A key has no line number, so a finding that only moves stays known. `apply_baseline` hands
+out the entries in this order:
+
+1. A finding takes the entry with its own key.
+2. It takes an entry of an earlier release. Those named brokers differently, kept the credentials in addresses, saw one
+   broker for all replicas, and chose other examples.
+3. It takes an entry with ``faults`` that lists more than its own topics and routes, and so has another key.
+
+An entry with ``faults`` hides a finding only if it lists all its topics and routes. The unused entries are *outdated*.
+"""
+
 from __future__ import annotations
 
 import json

@@ -1,3 +1,10 @@
+"""Relates the faults in broker configuration to the links that they break, and builds the topology without those links.
+
+For example, a bridge that dials the wrong port cannot connect. Its link stays in the topology, because repairing it
+could close a loop. `WorkingLinks.without` returns the topology in which that link forwards nothing, so that a caller
+can check what is delivered today.
+"""
+
 from __future__ import annotations
 
 from collections import defaultdict
@@ -20,6 +27,39 @@ if TYPE_CHECKING:
     from momlint.model.network.network import Network
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.resolved import Link, Topology
+
+
+def working_links_of(loaded: LoadedTopology) -> WorkingLinks | None:
+    """Return the relation for a topology that has broker configuration, or links with a ``kind``."""
+    if loaded.topology is None:
+        return None
+    if loaded.designed is not None:
+        return WorkingLinks(loaded.topology, *loaded.designed)
+    network = configured_network(loaded)
+    return None if network is None else WorkingLinks(loaded.topology, network)
+
+
+def without_broken_links(loaded: LoadedTopology) -> tuple[Topology, list[Problem]]:
+    """Return a topology in which the broken links forward nothing, and the faults that break them."""
+    assert loaded.topology is not None
+    if (network := configured_network(loaded)) is None:
+        return loaded.topology, []
+    faults = [problem for problem in loaded.problems if _breaks_link(problem)]
+    refusals = {
+        BrokerPart(broker.id): problem
+        for broker in network.brokers.values()
+        for problem in reversed(broker.problems)
+        if stops_broker(problem) and not problem.doubts
+    }
+    if not faults and not refusals:
+        return loaded.topology, []
+    links = WorkingLinks(loaded.topology, network)
+    located = [fault for fault in faults if links.parts_of(fault)]
+    parts = [part for fault in located for part in links.parts_of(fault)]
+    for refusal in refusals.values():
+        if refusal not in located:
+            located.append(refusal)
+    return links.without([*parts, *refusals]), located
 
 
 class WorkingLinks:
@@ -122,39 +162,6 @@ def configured_network(loaded: LoadedTopology) -> Network | None:
     if not isinstance(configuration, Lowered) or configuration.routed or loaded.content is not None:
         return None
     return configuration.network
-
-
-def working_links_of(loaded: LoadedTopology) -> WorkingLinks | None:
-    """Return the relation for a topology that has broker configuration, or links with a ``kind``."""
-    if loaded.topology is None:
-        return None
-    if loaded.designed is not None:
-        return WorkingLinks(loaded.topology, *loaded.designed)
-    network = configured_network(loaded)
-    return None if network is None else WorkingLinks(loaded.topology, network)
-
-
-def without_broken_links(loaded: LoadedTopology) -> tuple[Topology, list[Problem]]:
-    """Return a topology in which the broken links forward nothing, and the faults that break them."""
-    assert loaded.topology is not None
-    if (network := configured_network(loaded)) is None:
-        return loaded.topology, []
-    faults = [problem for problem in loaded.problems if _breaks_link(problem)]
-    refusals = {
-        BrokerPart(broker.id): problem
-        for broker in network.brokers.values()
-        for problem in reversed(broker.problems)
-        if stops_broker(problem) and not problem.doubts
-    }
-    if not faults and not refusals:
-        return loaded.topology, []
-    links = WorkingLinks(loaded.topology, network)
-    located = [fault for fault in faults if links.parts_of(fault)]
-    parts = [part for fault in located for part in links.parts_of(fault)]
-    for refusal in refusals.values():
-        if refusal not in located:
-            located.append(refusal)
-    return links.without([*parts, *refusals]), located
 
 
 def _breaks_link(problem: Problem) -> bool:

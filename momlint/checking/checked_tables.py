@@ -1,4 +1,8 @@
-"""Checks a topology file with large tables for `view` and the inventory, which need its classes afterwards."""
+"""Checks a topology file with large tables, and keeps its classes of topics for ``view`` and the inventory.
+
+``check`` needs only the result. These commands also show single topics, so they get the `Catalogue`, which has every
+row and its class. `momlint.checking.large_tables` explains classes and anchors.
+"""
 
 from __future__ import annotations
 

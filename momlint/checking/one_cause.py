@@ -1,18 +1,16 @@
-"""Lets one finding about outdated recovery tables stand for the faults that planning them again removes.
+"""Merges the findings that have one cause, so that one wrong line gives one finding in the report.
 
-Those faults become hidden findings, so they still decide the verdict.
+`with_repeats_merged` applies four merges. The finding that stays holds the others in its `repeats`.
 
-Merges the findings that have one cause.
+| Merge | Example |
+|---|---|
+| Mistakes | One wrong setting makes a deployment differ from its design in several places |
+| Hosts | One line of a template repeats a fault for each host |
+| Consequences | A client with a wrong port cannot connect (MOM808), so each of its requirements fails (MOM803) |
+| Notes | Many gaps come from one remote module, or from one unset variable |
 
-These are the findings that one line repeats for each host, and the notes of many gaps that come from one remote module
-or one unset variable.
-
-Merges a fault with its consequences, so that one wrong line gives one finding.
-
-A client with a wrong port cannot connect (MOM808), and so each of its requirements fails (MOM803). The report keeps the
-fault, which lists those requirements. Suppressions, the baseline and the verdict have already seen every finding.
-
-Reports one finding for each mistake, after suppressions and the baseline have seen all its findings.
+The suppressions, the baseline and the verdict have already seen every finding. The most severe finding of a cause
+stays, so a merge does not change the exit code.
 """
 
 from __future__ import annotations

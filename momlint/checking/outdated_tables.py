@@ -1,3 +1,9 @@
+"""Lets one finding about outdated recovery tables stand for the faults that planning them again removes.
+
+Suppose that you add a broker after ``momlint plan``. Each scenario then lacks its routes, and all those findings have
+one remedy: run ``plan`` again. They become hidden findings, so they still decide the verdict.
+"""
+
 from __future__ import annotations
 
 import os

@@ -1,3 +1,12 @@
+"""Drops each finding that another finding about the same subject supersedes.
+
+A rule's ``yields_to`` lists the rules that supersede it, and `Draft.about` lists a finding's subjects, such as routes
+or hops. Suppose that rule B yields to rule A. If A reports a route, `settle` drops the finding of B about that route,
+and keeps those of B about other routes.
+
+Only a reported finding supersedes others, so suppressing it reveals the next one.
+"""
+
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
@@ -9,14 +18,6 @@ from momlint.findings import Draft, Finding, Subject
 
 #: Maps a rule code to the codes that supersede it, each with the kinds of subject to which that applies.
 Yields = Callable[[str], Mapping[str, frozenset[str]]]
-
-
-@dataclass(frozen=True, slots=True)
-class CandidateFinding:
-    """A draft finding of a selected rule. `is_reported` is False if the finding is suppressed at its location."""
-
-    draft: Draft
-    is_reported: bool
 
 
 def settle(
@@ -52,6 +53,14 @@ def settle(
         if candidate.is_reported:
             reported.setdefault(draft.code, set()).update(*draft.about)
     return kept
+
+
+@dataclass(frozen=True, slots=True)
+class CandidateFinding:
+    """A draft finding of a selected rule. `is_reported` is False if the finding is suppressed at its location."""
+
+    draft: Draft
+    is_reported: bool
 
 
 def without_superseded(findings: Sequence[Finding], yields: Yields, hides: Callable[[Finding], bool]) -> list[Finding]:

@@ -1,10 +1,20 @@
-"""Removes the keys that name the brokers' files from a design, so that it can be checked alone.
+"""Opens a topology file or a deployment: parses its files, validates them, and resolves their names.
 
-Opens an input again after a trial edit, which applies a fix in memory to test it.
+Every command reads its input through `open_unit` or `open_bytes`, so all see the same topologies. They leave broker
+configuration to `momlint.readers.interface`. This ``topology.yaml`` has a mistake:
 
-Lists the units among some input files, and the files that each unit depends on.
+    brokers: [plant, cloud]
+    links: [[plant, cloud], [plant, clowd]]
 
-Opens a topology file, a manifest or a deployment. Every command reads its input through this module.
+A mistake in the content raises no exception. It becomes a *problem*, and the rest of the file is still read:
+
+>>> (loaded,) = open_unit("topology.yaml", Workspace()).topologies
+>>> [broker.id for broker in loaded.topology.brokers]
+['plant', 'cloud']
+>>> [problem.code for problem in loaded.problems]
+['MOM104']
+
+`contents_alone` lets a caller open a design without the brokers' files that it names.
 """
 
 from __future__ import annotations
@@ -37,47 +47,6 @@ Complete: TypeAlias = Callable[[LoadedTopology], str | None]
 _MANIFESTS: Parsed[Opened] = Parsed()
 
 
-def contents_alone(file: str, access: Access) -> dict[str, bytes]:
-    """Return the contents of a topology file and its includes without ``deployment``, ``design`` and ``config``.
-
-    Only the files that have such a key are returned. Every line and column stays the same. Raises `OSError`.
-    """
-    contents: dict[str, bytes] = {}
-    for loader in read_without_tables(read_any(access.read(file), file), access):
-        for source, _ in loader.loaded.documents:
-            if (text := _without_deployment(source)) is not None:
-                contents[source.file] = text
-    return contents
-
-
-def _without_deployment(source: Source) -> bytes | None:
-    """Return the content of a file with spaces in place of those keys, or None if it has none."""
-    entries = [entry for document in source.documents for entry in _deployment_entries(document)]
-    if not entries:
-        return None
-    patches = Patches(source.text.encode())
-    for entry in entries:
-        start, end = patches.range(entry.span)
-        # In a flow mapping, the comma goes too. A comma may stay before the closing brace.
-        if comma := _COMMA.match(source.text, end):
-            end = comma.end()
-        patches.put(start, end, re.sub(r"[^\r\n]", " ", source.text[start:end]))
-    return patches.made()
-
-
-def _deployment_entries(document: Document) -> Iterator[MappingEntry]:
-    root = document.root
-    if not isinstance(root, MappingNode):
-        return
-    yield from filter(None, (root.get("deployment"), root.get("design")))
-    brokers = document.find(("brokers",))
-    if not isinstance(brokers, MappingNode):
-        return
-    for _, broker in brokers.pairs():
-        if isinstance(broker, MappingNode) and (config := broker.get("config")):
-            yield config
-
-
 def open_unit(unit: Unit, workspace: Workspace, complete: Complete | None = None, reader: Reader = read_any) -> Opened:
     """Open a deployment or topology.
 
@@ -89,30 +58,6 @@ def open_unit(unit: Unit, workspace: Workspace, complete: Complete | None = None
             data=access.read(unit), file=unit, access=access, complete=complete, reader=reader, settings=workspace
         )
     return interface.open_deployment(unit, workspace)
-
-
-def preview_topology(file: str, workspace: Workspace) -> Opened:
-    """Open a topology file to list its files. If it is a manifest, the check of the same run reuses the result."""
-    queries: set[Query] = set()
-    with traced(queries):
-        opened = open_unit(file, workspace)
-    note_queries(queries)
-    if opened.joined:
-        access = workspace.topology_access(file)
-        settings = access.read(file), read_any, _workspace(file, access, workspace.variables)
-        _MANIFESTS.put(file, settings, opened, queries)
-    return opened
-
-
-def _workspace(file: str, access: Access, variables: Mapping[str, str]) -> Workspace:
-    return Workspace(
-        root=access.root_for(file),
-        folders=(),
-        max_bytes=access.most,
-        variables=variables,
-        timeout=None,
-        contents=access.contents,
-    )
 
 
 def open_file(path: str, access: Access) -> Opened:
@@ -167,3 +112,68 @@ def _load(source: Source, access: Access, reader: Reader, manifest: interface.Ma
         kinds=manifest.kinds,
         link_design=interface.link_design,
     )
+
+
+def preview_topology(file: str, workspace: Workspace) -> Opened:
+    """Open a topology file to list its files. If it is a manifest, the check of the same run reuses the result."""
+    queries: set[Query] = set()
+    with traced(queries):
+        opened = open_unit(file, workspace)
+    note_queries(queries)
+    if opened.joined:
+        access = workspace.topology_access(file)
+        settings = access.read(file), read_any, _workspace(file, access, workspace.variables)
+        _MANIFESTS.put(file, settings, opened, queries)
+    return opened
+
+
+def _workspace(file: str, access: Access, variables: Mapping[str, str]) -> Workspace:
+    return Workspace(
+        root=access.root_for(file),
+        folders=(),
+        max_bytes=access.most,
+        variables=variables,
+        timeout=None,
+        contents=access.contents,
+    )
+
+
+def contents_alone(file: str, access: Access) -> dict[str, bytes]:
+    """Return the contents of a topology file and its includes without ``deployment``, ``design`` and ``config``.
+
+    Only the files that have such a key are returned. Every line and column stays the same. Raises `OSError`.
+    """
+    contents: dict[str, bytes] = {}
+    for loader in read_without_tables(read_any(access.read(file), file), access):
+        for source, _ in loader.loaded.documents:
+            if (text := _without_deployment(source)) is not None:
+                contents[source.file] = text
+    return contents
+
+
+def _without_deployment(source: Source) -> bytes | None:
+    """Return the content of a file with spaces in place of those keys, or None if it has none."""
+    entries = [entry for document in source.documents for entry in _deployment_entries(document)]
+    if not entries:
+        return None
+    patches = Patches(source.text.encode())
+    for entry in entries:
+        start, end = patches.range(entry.span)
+        # In a flow mapping, the comma goes too. A comma may stay before the closing brace.
+        if comma := _COMMA.match(source.text, end):
+            end = comma.end()
+        patches.put(start, end, re.sub(r"[^\r\n]", " ", source.text[start:end]))
+    return patches.made()
+
+
+def _deployment_entries(document: Document) -> Iterator[MappingEntry]:
+    root = document.root
+    if not isinstance(root, MappingNode):
+        return
+    yield from filter(None, (root.get("deployment"), root.get("design")))
+    brokers = document.find(("brokers",))
+    if not isinstance(brokers, MappingNode):
+        return
+    for _, broker in brokers.pairs():
+        if isinstance(broker, MappingNode) and (config := broker.get("config")):
+            yield config

@@ -1,14 +1,11 @@
-"""Decides which requirements each finding concerns, and reports those that need a broken link.
+"""Relates each finding to the requirements that it affects. A requirement is an entry of ``topics``.
 
-A link that cannot connect stays in the topology, because its repair could close a loop. To find the requirements that
-need it, they are checked again while the link forwards nothing.
+`with_concerns` fills `Finding.concerns`, from which the verdict takes the state of each entry. Most findings name their
+topics, but one about a link does not. Suppose that a bridge dials the wrong port. Its link stays in the topology,
+because repairing it could close a loop. So `_Search` checks the requirements again while that link forwards nothing,
+and each one that then fails gets an error (MOM803).
 
-Finds the lines of topology files that state what must hold. An edit there changes the promise, not the network.
-
-Reduces a bridged topology to the links that work. The others stay, but forward nothing.
-
-Gives a finding about whole entries of ``topics`` their routes and filters, so that a baseline accepts only those.
-
+`with_entry_routes` gives a finding about whole entries their routes and filters, so that a baseline accepts only those.
 Suppose that a store loses the acknowledged messages of ``orders``. The check lists no routes, because the fault affects
 them all. If the entry gains a subscriber, or its ``topic`` becomes ``orders/#``, the finding has grown all the same.
 """
@@ -46,14 +43,6 @@ MAX_RECHECKS: Final = 40
 MAX_RECHECKED_LINKS: Final = 50_000
 #: The number of requirements or causes that a finding locates.
 _MAX_RELATED: Final = 5
-
-
-class _Cause(NamedTuple):
-    """A finding about some links. `position` is its index among the findings."""
-
-    position: int
-    finding: Finding
-    parts: frozenset[Part]
 
 
 def with_concerns(
@@ -100,6 +89,14 @@ def with_concerns(
         if fails:
             concerned.append(_failure([cause.finding for cause in suspects], lost, selection))
     return concerned
+
+
+class _Cause(NamedTuple):
+    """A finding about some links. `position` is its index among the findings."""
+
+    position: int
+    finding: Finding
+    parts: frozenset[Part]
 
 
 def _ids(requirements: Sequence[CheckedRequirement]) -> frozenset[RequirementId]:

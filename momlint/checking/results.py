@@ -1,8 +1,12 @@
-"""Turns a failure while checking one input into a result, so that the other inputs are still checked.
+"""Defines `FileResult`, the result of checking one topology file or deployment, and the functions that fill it.
 
-Moves a finding to the line that the user should edit.
+A result holds the findings, what was proved, and the lines of the files. It can be pickled, so a worker or the cache
+can supply it. `momlint.checking.merging` joins the results of a run into its report.
 
-The result of checking one deployment or topology, and functions that build it.
+`make_finding` and `add_problem` create findings, and `moved` and `at_cause` move one to the line that needs the edit.
+
+`guarded` turns a failed check into a result too, so that the other inputs are still checked. For example, a timeout
+becomes MOM901, and an unexpected exception MOM902.
 """
 
 from __future__ import annotations
@@ -63,79 +67,6 @@ Suppression: TypeAlias = tuple[int, tuple[str, ...], Span]
 
 #: The suppression comments of each file.
 Suppressions: TypeAlias = Mapping[str, Sequence[Suppression]]
-
-
-class UnreadableInput(Exception):
-    """The main file of a unit cannot be read. The argument is the message for the report."""
-
-
-def undecided_file(path: str, reason: str, help_text: str, options: Options) -> FileResult:
-    """Return a result with one MOM901, for a file whose check was abandoned."""
-    result = FileResult(summary=Summary(files=1, undecided=1, complete=False), sources={path: ()})
-    start, is_hidden = Position(1, 1), not options.selects_in(path, "MOM901")
-    message = phrase("file-undecided", why=reason)
-    result.findings.append(make_finding("MOM901", path, Span(start, start), message, help_text, is_hidden=is_hidden))
-    return result
-
-
-def guarded(check: Callable[[], FileResult], file: str, options: Options) -> FileResult:
-    """Run `check`, and convert a timeout, a system error or an internal error to a result."""
-    import gc
-
-    # Most objects live until the end, and cycle collection would take a tenth of the time on a large file.
-    was_enabled = gc.isenabled()
-    gc.disable()
-    try:
-        with own_contexts():
-            return check()
-    except (MemoryError, UsageError):
-        raise  # The caller handles these.
-    except UnreadableInput as error:
-        return FileResult(failure=error.args[0])
-    except ReadTimeout as error:
-        return undecided_file(file, str(error), "allow more time with `--timeout`", options)
-    except OSError as error:  # A full disk or a process limit is not a bug.
-        return FileResult(failure=phrase("system-error", file=file, why=reason(error)))
-    except Exception as error:  # noqa: BLE001  reported as MOM902
-        return internal_error(file, error)
-    finally:
-        if was_enabled:
-            gc.enable()
-
-
-def internal_error(file: str, error: Exception) -> FileResult:
-    """Report an exception as MOM902. Raise `MemoryError` if a lack of memory may have caused it."""
-    if os.environ.get("MOMLINT_DEBUG"):
-        raise error
-    if is_near_memory_limit():
-        raise MemoryError from error
-    start = Position(1, 1)
-    result = FileResult(summary=Summary(files=1, complete=False), sources={file: ()})
-    result.findings.append(make_finding(OWN_FAULT, file, Span(start, start), _fault(error), _REPORT_IT))
-    return result
-
-
-def _fault(error: Exception) -> str:
-    """Describe an exception in the same words in every process."""
-    lines = str(error).splitlines()
-    text = _ADDRESS.sub("0x...", lines[0]) if lines else ""
-    if len(text) > _LONGEST_FAULT and not isinstance(error, InternalError):
-        text = text[:_LONGEST_FAULT] + "..."
-    # An InternalError explains itself, so its type is omitted.
-    parts = [text] if isinstance(error, InternalError) else [type(error).__name__, text]
-    return ": ".join(["internal error in this file", *filter(None, parts)])
-
-
-def moved(finding: Finding, location: tuple[str, Span], old_label: str | None = None) -> Finding:
-    """Return a finding at another location. Its own becomes its anchor and its first related location."""
-    origin = Related(finding.file, finding.labelled_span, finding.label if old_label is None else old_label)
-    file, span = location
-    return replace(finding, file=file, span=span, anchor=finding.stable_location, related=(origin, *finding.related))
-
-
-def at_cause(finding: Finding, setting: tuple[str, Span], label: str) -> Finding:
-    """Return a finding at the setting that causes it. The report keeps one such finding for each setting."""
-    return replace(moved(finding, setting), label=label, cause=None, is_at_cause=True)
 
 
 class FormerNames(NamedTuple):
@@ -212,20 +143,6 @@ class FileResult:
     misplaced_secrets: tuple[str, ...] = ()
 
 
-def with_understanding(result: FileResult, opened: Opened) -> FileResult:
-    """Record in `result` what excerpts may show of its input. Without that, they show only known words."""
-    understanding = opened.understanding()
-    foreign = [source for source in opened.topology_sources() if is_no_topology(source.lines)]
-    result.sources |= {source.file: with_private_words(source.lines) for source in foreign}
-    result.topology_files = tuple(sorted(understanding.topology_files - {source.file for source in foreign}))
-    result.read_words = tuple(sorted(understanding.words))
-    if opened.secrets is not None:
-        # A report may quote any field of these records.
-        quoted = opened.secrets.misplaced_in(map(repr, (*result.findings, result.proof, *result.census)))
-        result.misplaced_secrets = tuple(sorted(quoted | opened.misplaced_secrets))
-    return result
-
-
 def add_problem(result: FileResult, problem: Problem, file: str, options: Options) -> None:
     """Add a problem as a finding. It is hidden if its rule is disabled."""
     problem_file = problem.file or file
@@ -299,15 +216,30 @@ def make_finding(
     )
 
 
-def suppresses_undelivered(result: FileResult) -> bool:
-    """Return whether a comment may hide MOM803. It can stand at a line to which only a correction moves the finding."""
-    comments = (comment for of_file in result.suppressions.values() for comment in of_file)
-    return any(not codes or any("MOM803".startswith(code[:6]) for code in codes) for _, codes, _ in comments)
+def moved(finding: Finding, location: tuple[str, Span], old_label: str | None = None) -> Finding:
+    """Return a finding at another location. Its own becomes its anchor and its first related location."""
+    origin = Related(finding.file, finding.labelled_span, finding.label if old_label is None else old_label)
+    file, span = location
+    return replace(finding, file=file, span=span, anchor=finding.stable_location, related=(origin, *finding.related))
 
 
-def refutes(findings: Iterable[Finding], name: Property) -> bool:
-    """Return whether any of the findings refutes a property."""
-    return any(name in finding.meaning.refutes for finding in findings)
+def at_cause(finding: Finding, setting: tuple[str, Span], label: str) -> Finding:
+    """Return a finding at the setting that causes it. The report keeps one such finding for each setting."""
+    return replace(moved(finding, setting), label=label, cause=None, is_at_cause=True)
+
+
+def with_understanding(result: FileResult, opened: Opened) -> FileResult:
+    """Record in `result` what excerpts may show of its input. Without that, they show only known words."""
+    understanding = opened.understanding()
+    foreign = [source for source in opened.topology_sources() if is_no_topology(source.lines)]
+    result.sources |= {source.file: with_private_words(source.lines) for source in foreign}
+    result.topology_files = tuple(sorted(understanding.topology_files - {source.file for source in foreign}))
+    result.read_words = tuple(sorted(understanding.words))
+    if opened.secrets is not None:
+        # A report may quote any field of these records.
+        quoted = opened.secrets.misplaced_in(map(repr, (*result.findings, result.proof, *result.census)))
+        result.misplaced_secrets = tuple(sorted(quoted | opened.misplaced_secrets))
+    return result
 
 
 def add_counts(total: Summary | Proof, one: Summary | Proof) -> None:
@@ -363,3 +295,75 @@ def add_proof(total: Proof, part: Proof) -> None:
     total.bounds = tuple(dict.fromkeys((*total.bounds, *part.bounds)))
     for condition, links in part.assumed.items():
         total.assumed[condition] = total.assumed.get(condition, 0) + links
+
+
+def suppresses_undelivered(result: FileResult) -> bool:
+    """Return whether a comment may hide MOM803. It can stand at a line to which only a correction moves the finding."""
+    comments = (comment for of_file in result.suppressions.values() for comment in of_file)
+    return any(not codes or any("MOM803".startswith(code[:6]) for code in codes) for _, codes, _ in comments)
+
+
+def refutes(findings: Iterable[Finding], name: Property) -> bool:
+    """Return whether any of the findings refutes a property."""
+    return any(name in finding.meaning.refutes for finding in findings)
+
+
+class UnreadableInput(Exception):
+    """The main file of a unit cannot be read. The argument is the message for the report."""
+
+
+def undecided_file(path: str, reason: str, help_text: str, options: Options) -> FileResult:
+    """Return a result with one MOM901, for a file whose check was abandoned."""
+    result = FileResult(summary=Summary(files=1, undecided=1, complete=False), sources={path: ()})
+    start, is_hidden = Position(1, 1), not options.selects_in(path, "MOM901")
+    message = phrase("file-undecided", why=reason)
+    result.findings.append(make_finding("MOM901", path, Span(start, start), message, help_text, is_hidden=is_hidden))
+    return result
+
+
+def guarded(check: Callable[[], FileResult], file: str, options: Options) -> FileResult:
+    """Run `check`, and convert a timeout, a system error or an internal error to a result."""
+    import gc
+
+    # Most objects live until the end, and cycle collection would take a tenth of the time on a large file.
+    was_enabled = gc.isenabled()
+    gc.disable()
+    try:
+        with own_contexts():
+            return check()
+    except (MemoryError, UsageError):
+        raise  # The caller handles these.
+    except UnreadableInput as error:
+        return FileResult(failure=error.args[0])
+    except ReadTimeout as error:
+        return undecided_file(file, str(error), "allow more time with `--timeout`", options)
+    except OSError as error:  # A full disk or a process limit is not a bug.
+        return FileResult(failure=phrase("system-error", file=file, why=reason(error)))
+    except Exception as error:  # noqa: BLE001  reported as MOM902
+        return internal_error(file, error)
+    finally:
+        if was_enabled:
+            gc.enable()
+
+
+def internal_error(file: str, error: Exception) -> FileResult:
+    """Report an exception as MOM902. Raise `MemoryError` if a lack of memory may have caused it."""
+    if os.environ.get("MOMLINT_DEBUG"):
+        raise error
+    if is_near_memory_limit():
+        raise MemoryError from error
+    start = Position(1, 1)
+    result = FileResult(summary=Summary(files=1, complete=False), sources={file: ()})
+    result.findings.append(make_finding(OWN_FAULT, file, Span(start, start), _fault(error), _REPORT_IT))
+    return result
+
+
+def _fault(error: Exception) -> str:
+    """Describe an exception in the same words in every process."""
+    lines = str(error).splitlines()
+    text = _ADDRESS.sub("0x...", lines[0]) if lines else ""
+    if len(text) > _LONGEST_FAULT and not isinstance(error, InternalError):
+        text = text[:_LONGEST_FAULT] + "..."
+    # An InternalError explains itself, so its type is omitted.
+    parts = [text] if isinstance(error, InternalError) else [type(error).__name__, text]
+    return ": ".join(["internal error in this file", *filter(None, parts)])

@@ -1,25 +1,16 @@
-"""Separate the findings that a baseline lists from the new ones.
+"""Applies suppression comments, a topology's ``ignore`` entries and the configured severities to findings.
 
-A *key* is a finding's file, its rule code, and its data as JSON text or as a digest. A finding first takes the entry
-with its own key. The entries that remain may come from an earlier release, which named brokers differently, kept the
-credentials in addresses, saw one broker for all replicas and chose other examples.
+    - {from: plant, to: cloud, topics: ["plant/#"]}  # momlint: ignore[MOM819]
 
-An entry with ``faults`` hides a finding only if it lists all its topics and routes. It also hides one that has only
-some of them, and so has another key.
+`collect_suppressions` records that comment, and `FindingFilter` says whether it hides a finding. `apply_suppressions`
+removes the hidden findings from the report, and reports each comment that hides none (MOM109). The verdict still counts
+a hidden finding.
 
-Drops findings that another finding about the same subject supersedes.
-
-A rule's ``yields_to`` lists the rules that supersede it, and `Draft.about` lists a finding's subjects. Only a reported
-finding supersedes others, so suppressing it reveals the next one.
-
-Finds the entries with ``for_each`` whose suppression comments cover a finding.
+A comment on an entry with ``for_each`` covers each row, and each key of the entry (see `RowEntries`). It may stand at
+the entry's first line or at its ``for_each``:
 
     "{host}":  # momlint: ignore[MOM504]
       for_each: nodes.csv
-
-The comment may stand at the entry's first line or at its ``for_each``. It covers each row, and each key of the entry.
-
-Applies suppression comments, a topology's ``ignore`` entries and the configured severities to findings.
 """
 
 from __future__ import annotations
@@ -48,56 +39,6 @@ if TYPE_CHECKING:
 
 #: The rules about a change. Only a suppression that the base lacks applies to them.
 CHANGE_RULES = codes_in("changes")
-
-
-class RowEntries:
-    """The entries of one topology that have both rows and a comment."""
-
-    def __init__(self, loaded: LoadedTopology, suppressions: Suppressions) -> None:
-        self._loaded = loaded
-        self._suppressions = suppressions
-
-    def covering(self, place: Place) -> tuple[tuple[str, Span], ...]:
-        """Return the commented lines of the entry that has made a place."""
-        if not self._commented:
-            return ()
-        if place.setting is not None:
-            return self.covering_row(*place.setting)
-        written = self._loaded.origins.written(place)
-        return self._commented.get((written.document, written.path[:2]), ())
-
-    def covering_row(self, file: str, span: Span) -> tuple[tuple[str, Span], ...]:
-        """Return the commented lines of all entries that use a row, or that are written around a location."""
-        return tuple(self._by_line.get((file, span.start.line), ())) if self._commented else ()
-
-    @cached_property
-    def _commented(self) -> dict[tuple[int, tuple[str | int, ...]], tuple[tuple[str, Span], ...]]:
-        """Map the document and path of each entry to those of its two lines that have a comment."""
-        targets = {(file, comment[0]) for file, comments in self._suppressions.items() for comment in comments}
-        commented = {}
-        for number, checked in enumerate(self._loaded.checked if targets else ()):
-            for path, rows in checked.rows.items():
-                if not rows:
-                    continue
-                entry = rows[0].entry.place
-                lines = [self._loaded.locate_entry(place.key)[:2] for place in (entry, entry.below("for_each"))]
-                if own := tuple((file, span) for file, span in lines if (file, span.start.line) in targets):
-                    commented[number, path] = own
-        return commented
-
-    @cached_property
-    def _by_line(self) -> dict[tuple[str, int], list[tuple[str, Span]]]:
-        by_line: dict[tuple[str, int], list[tuple[str, Span]]] = defaultdict(list)
-        for (number, path), comments in self._commented.items():
-            rows = self._loaded.checked[number].rows[path]
-            table = rows[0].entry.table
-            locations = {self._loaded.locate_entry(rows[0].entry.place.entry)[:2]}
-            for row in rows:
-                locations.update(table.locate(member.number) for member in row.members or (row,))
-            for file, span in locations:
-                for line in range(span.start.line, span.end.line + 1):
-                    by_line[file, line] += comments
-        return by_line
 
 
 class FindingFilter:
@@ -171,6 +112,56 @@ def apply_suppressions(findings: set[Finding], selection: FindingFilter, unsearc
                 unused = _unused_comment(unused_codes, span, options)
                 kept.append(make_finding("MOM109", file, span, unused.message, unused.help, about=unused))
     return kept
+
+
+class RowEntries:
+    """The entries of one topology that have both rows and a comment."""
+
+    def __init__(self, loaded: LoadedTopology, suppressions: Suppressions) -> None:
+        self._loaded = loaded
+        self._suppressions = suppressions
+
+    def covering(self, place: Place) -> tuple[tuple[str, Span], ...]:
+        """Return the commented lines of the entry that has made a place."""
+        if not self._commented:
+            return ()
+        if place.setting is not None:
+            return self.covering_row(*place.setting)
+        written = self._loaded.origins.written(place)
+        return self._commented.get((written.document, written.path[:2]), ())
+
+    def covering_row(self, file: str, span: Span) -> tuple[tuple[str, Span], ...]:
+        """Return the commented lines of all entries that use a row, or that are written around a location."""
+        return tuple(self._by_line.get((file, span.start.line), ())) if self._commented else ()
+
+    @cached_property
+    def _commented(self) -> dict[tuple[int, tuple[str | int, ...]], tuple[tuple[str, Span], ...]]:
+        """Map the document and path of each entry to those of its two lines that have a comment."""
+        targets = {(file, comment[0]) for file, comments in self._suppressions.items() for comment in comments}
+        commented = {}
+        for number, checked in enumerate(self._loaded.checked if targets else ()):
+            for path, rows in checked.rows.items():
+                if not rows:
+                    continue
+                entry = rows[0].entry.place
+                lines = [self._loaded.locate_entry(place.key)[:2] for place in (entry, entry.below("for_each"))]
+                if own := tuple((file, span) for file, span in lines if (file, span.start.line) in targets):
+                    commented[number, path] = own
+        return commented
+
+    @cached_property
+    def _by_line(self) -> dict[tuple[str, int], list[tuple[str, Span]]]:
+        by_line: dict[tuple[str, int], list[tuple[str, Span]]] = defaultdict(list)
+        for (number, path), comments in self._commented.items():
+            rows = self._loaded.checked[number].rows[path]
+            table = rows[0].entry.table
+            locations = {self._loaded.locate_entry(rows[0].entry.place.entry)[:2]}
+            for row in rows:
+                locations.update(table.locate(member.number) for member in row.members or (row,))
+            for file, span in locations:
+                for line in range(span.start.line, span.end.line + 1):
+                    by_line[file, line] += comments
+        return by_line
 
 
 def is_kept(finding: Finding, selection: FindingFilter) -> bool:

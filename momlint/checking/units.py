@@ -1,3 +1,10 @@
+"""Groups the input files into *units*, and lists the files that each unit depends on.
+
+A unit is what one check covers: a topology file, or a deployment. For example, a Compose file and the two
+``mosquitto.conf`` files that it mounts are one unit. Every command calls `units_of`, so all see the same units.
+``--changed`` checks a unit only if one of its `files_of` has changed.
+"""
+
 from __future__ import annotations
 
 import os

@@ -1,17 +1,30 @@
-"""Fails a run in which a stated requirement does not hold.
+"""Decides the verdict: which requirements and properties hold, and whether those that do not hold fail the run.
 
-A warning that refutes a requirement, or puts it in doubt, becomes an error. For example, a duplicate is a warning in
-broker files alone, and an error at a subscriber that an entry of ``topics`` lists.
+`decide` reads the analysers' claims, the gaps and all findings, including those that the report hides. A property holds
+only if an analyser has checked it, and no finding refutes or doubts it. In this ``topology.yaml``, the link does not
+forward ``orders/#``:
 
-A guess and input that could not be analysed are no errors. They leave the requirement *open*, which gives exit code 3.
+    routing: {protocol: relay, syntax: mqtt}
+    brokers: [plant, cloud]
+    links: [{from: plant, to: cloud, topics: ["alarms/#"]}]
+    topics:
+      "alarms/#": {publishers: [plant], subscribers: [cloud]}
+      "orders/#": {publishers: [plant], subscribers: [cloud]}
 
-The user accepts any of these findings by hiding it, or by giving it a severity. The verdict stays as it is. That
-accepts no other requirement.
+>>> result = lint_unit("topology.yaml", Options())
+>>> verdict = decide(result.proof, result.summary, result.findings)
+>>> [(entry.topic, entry.state.name) for entry in verdict.requirements]
+[('alarms/#', 'HOLDS'), ('orders/#', 'FAILS')]
 
-Decides the verdict from the analysers' claims, the gaps and all findings, including those that the report hides.
+`combine` joins the verdicts of several inputs. `as_reported` then sets the status from the findings that the report
+shows. A hidden error no longer fails the run, but its requirement is still not proved:
 
-A property holds only if an analyser checked it, and no finding refutes or doubts it. The rules declare what their
-findings mean (`momlint.findings.meaning.Meaning`), so this module names none. All its functions are pure.
+>>> as_reported(verdict, result.findings).status.name
+'FAILED'
+>>> as_reported(verdict, []).status.name
+'NOT_PROVED'
+
+The rules declare what their findings mean (`momlint.findings.meaning.Meaning`), so this module names no rule.
 
 - An ignored rule still runs if its findings would change the verdict. A rule that ``--select`` omits may not run, and
   the verdict then claims nothing that needs it.
@@ -20,6 +33,15 @@ findings mean (`momlint.findings.meaning.Meaning`), so this module names none. A
   one of its ends is. Otherwise a faulty connection puts it in doubt.
 - The verdict claims the routing inside brokers only if a run has no links. Otherwise an unused policy would stop a
   proof about other brokers.
+
+A stated requirement that does not hold fails the run:
+
+- `enforced_severities` makes an error of a warning that refutes or doubts it. For example, a duplicate is a warning in
+  broker files alone, and an error at a subscriber that an entry of ``topics`` lists.
+- A guess and unread input are no errors. They leave the requirement *open* (`has_open_requirement`), which gives exit
+  code 3.
+- The user accepts any of these findings by hiding it, or by giving it a severity. That changes no verdict, and accepts
+  no other requirement.
 """
 
 from __future__ import annotations
@@ -68,133 +90,6 @@ _NEED_DELIVERY: Final = {Property.DURABILITY, Property.FAULT_TOLERANCE, Property
 _PASSING: Final = (Status.PROVED, Status.NOTHING_TO_PROVE)
 #: The record keeps this many findings for each state. The reported ones come first.
 MAX_EVIDENCE: Final = 20
-
-
-def has_requirements(loaded: LoadedTopology, options: Options) -> bool:
-    """Return whether a topology file or a custom rule requires something of a topology.
-
-    A routed topology file without ``topics`` requires delivery between all its brokers.
-    """
-    topology = loaded.topology
-    assert topology is not None
-    if topology.topics or topology.specs or topology.tolerate is not None or loaded.design is not None:
-        return True
-    if topology.protocol != "relay" and loaded.configuration is None:
-        return True
-    if any(not (interest.is_implied or interest.local) for interest in topology.subscriptions or ()):
-        return True
-    if any(checked.model is not None and checked.model.queues for checked in loaded.checked):
-        return True
-    rules = (policy.rule for policy in options.policies if policy.speaks_of(topology.topics))
-    return any(rule.severity is Severity.ERROR and options.selects_in(loaded.source.file, rule.code) for rule in rules)
-
-
-def enforced_severities(result: FileResult, options: Options) -> dict[Finding, Severity]:
-    """Return the warnings of one input that break a requirement, each with its new severity.
-
-    A custom rule states its own severity. One that the settings configure still overrides the result.
-    """
-    if not result.proof.states_requirements:
-        return {}
-    if any(entry.input_error for entry in abridged(result.proof.requirements)):
-        return {}  # That error fails the run, and the warnings may only follow from it.
-    of_custom_rules = {policy.code: policy.rule.severity for policy in options.policies}
-    severities = {}
-    for finding in _breaking(result, of_custom_rules):
-        severity = of_custom_rules.get(finding.code, Severity.ERROR)
-        if not finding.is_guess and severity.rank < finding.severity.rank:
-            severities[finding] = severity
-    return severities
-
-
-def with_requirements_enforced(
-    findings: Iterable[Finding], results: Iterable[FileResult], options: Options
-) -> list[Finding]:
-    """Apply the `enforced_severities` of some results to their findings. Several results may share a finding."""
-    severities: dict[Finding, Severity] = {}
-    for result in results:
-        severities |= enforced_severities(result, options)
-    if not severities:
-        return [*findings]
-    return [
-        replace(finding, severity=severities[finding], is_enforced=True) if finding in severities else finding
-        for finding in findings
-    ]
-
-
-def _breaking(result: FileResult, custom_rules: Collection[str]) -> list[Finding]:
-    """Return the errors and warnings that stand for a requirement which does not hold."""
-    faults = [
-        finding
-        for finding in result.findings
-        if finding.meaning.role is FindingRole.FAULT and finding.severity is not Severity.NOTE
-    ]
-    breaking = {*against_requirements(result.proof, faults)}
-    breaking.update(finding for finding in faults if finding.code in custom_rules)
-    causes = {cause for finding in breaking for cause in finding.causes}
-
-    def stands_for_requirement(finding: Finding) -> bool:
-        places = (finding.file, finding.span), finding.stable_location
-        if causes.isdisjoint((finding.code, *place) for place in places):
-            return finding in breaking
-        # A broken link leaves the error to the requirement that needs it. Outdated tables replace their consequences.
-        return not finding.meaning.affects_verdict
-
-    return [*filter(stands_for_requirement, faults)]
-
-
-def has_open_requirement(
-    results: Iterable[tuple[FileResult, Verdict]], reported: Iterable[Finding], options: Options
-) -> bool:
-    """Return whether a requirement lacks its proof for a reason that is neither an error nor accepted."""
-    shown = {(finding.code, finding.file, finding.span) for finding in reported}
-
-    def is_accepted(finding: Finding) -> bool:
-        is_hidden = (finding.code, finding.file, finding.span) not in shown
-        return is_hidden or configured_severity(selectors_of(finding), options.severities) is not None
-
-    return any(_is_open(result, verdict, is_accepted, options) for result, verdict in results)
-
-
-def _is_open(result: FileResult, verdict: Verdict, is_accepted: Callable[[Finding], bool], options: Options) -> bool:
-    if not result.proof.states_requirements:
-        return False
-    states = {entry.state for entry in abridged(verdict.requirements)}
-    states.update(entry.state for entry in verdict.properties if entry.name in STATED)
-    if result.summary.complete and states <= {State.HOLDS}:
-        return False
-    breaking = _breaking(result, {policy.code for policy in options.policies})
-    obstacles = [finding for finding in breaking if finding.is_guess]
-    if not result.summary.complete:
-        obstacles += _gap_findings(result)
-    if not all(map(is_accepted, obstacles)):
-        return True
-    # Some checks leave a requirement unchecked without a finding. So does a rule that ``--select`` omits.
-    errors = [finding for finding in result.findings if finding.severity is Severity.ERROR]
-    if options.select or not all(map(is_accepted, (*errors, *breaking))):
-        return False
-    accepted = [finding for finding in result.findings if finding.meaning.affects_verdict and is_accepted(finding)]
-    reasons = [*breaking, *obstacles, *errors, *accepted]
-    unchecked = [entry for entry in abridged(verdict.requirements) if entry.state is State.UNCHECKED]
-    return not (reasons and _may_explain_all(reasons, unchecked, verdict))
-
-
-def _may_explain_all(findings: Iterable[Finding], unchecked: Sequence[RequirementState], verdict: Verdict) -> bool:
-    """Return whether each `unchecked` requirement has one of some findings. One that names no entry may concern any."""
-    keys = {entry.topic for entry in abridged(verdict.requirements)} if unchecked else set()
-    named: set[object] = set()
-    for finding in findings:
-        own = {key for _, _, key in finding.concerns or ()}.union((finding.affected or Affected()).topics)
-        own |= keys.intersection([finding.data.get("topic")])
-        if not own:
-            return True
-        named |= {*own, (finding.file, finding.span.start.line)}
-    return all(entry.findings or entry.topic in named or (entry.file, entry.line) in named for entry in unchecked)
-
-
-def _gap_findings(result: FileResult) -> Iterator[Finding]:
-    codes = {gap.code for gap in result.proof.gaps}
-    return (finding for finding in result.findings if finding.code in codes)
 
 
 def decide(proof: Proof, summary: Summary, findings: Sequence[Finding]) -> Verdict:
@@ -390,18 +285,6 @@ def _may_affect(finding: Finding, entry: CheckedRequirement) -> bool:
     return bool(entry.routes and doubts - {Property.FORBIDDEN_DELIVERY})
 
 
-def against_requirements(proof: Proof, findings: Iterable[Finding]) -> Iterator[Finding]:
-    """Yield the findings that refute a stated requirement, put it in doubt, or explain why it cannot be checked."""
-    unchecked = {entry.id for entry in abridged(proof.requirements) if entry.unchecked and entry.input_error is None}
-    for finding in findings:
-        meaning = finding.meaning
-        is_required_duplicate = meaning.is_about_repeats and finding.concerns is not None and bool(meaning.refutes)
-        is_at_unchecked = (finding.file, finding.span, finding.data.get("topic")) in unchecked
-        doubts = meaning.doubts if meaning.doubts >= STATED else _doubted(finding, proof)
-        if is_required_duplicate or is_at_unchecked or not STATED.isdisjoint(meaning.refutes | doubts):
-            yield finding
-
-
 def _reason(findings: Sequence[Finding], by_code: Mapping[str, Sequence[Finding]]) -> str:
     """Name the first finding behind a state, and prefer one that the report can show, or else its cause."""
     if not findings:
@@ -542,6 +425,145 @@ def _reported_status(status: Status, reported: Sequence[Finding], *, fails_on_wa
     if status in _PASSING and any(finding.is_loss_warning for finding in reported):
         return Status.NOT_PROVED
     return status
+
+
+def has_requirements(loaded: LoadedTopology, options: Options) -> bool:
+    """Return whether a topology file or a custom rule requires something of a topology.
+
+    A routed topology file without ``topics`` requires delivery between all its brokers.
+    """
+    topology = loaded.topology
+    assert topology is not None
+    if topology.topics or topology.specs or topology.tolerate is not None or loaded.design is not None:
+        return True
+    if topology.protocol != "relay" and loaded.configuration is None:
+        return True
+    if any(not (interest.is_implied or interest.local) for interest in topology.subscriptions or ()):
+        return True
+    if any(checked.model is not None and checked.model.queues for checked in loaded.checked):
+        return True
+    rules = (policy.rule for policy in options.policies if policy.speaks_of(topology.topics))
+    return any(rule.severity is Severity.ERROR and options.selects_in(loaded.source.file, rule.code) for rule in rules)
+
+
+def enforced_severities(result: FileResult, options: Options) -> dict[Finding, Severity]:
+    """Return the warnings of one input that break a requirement, each with its new severity.
+
+    A custom rule states its own severity. One that the settings configure still overrides the result.
+    """
+    if not result.proof.states_requirements:
+        return {}
+    if any(entry.input_error for entry in abridged(result.proof.requirements)):
+        return {}  # That error fails the run, and the warnings may only follow from it.
+    of_custom_rules = {policy.code: policy.rule.severity for policy in options.policies}
+    severities = {}
+    for finding in _breaking(result, of_custom_rules):
+        severity = of_custom_rules.get(finding.code, Severity.ERROR)
+        if not finding.is_guess and severity.rank < finding.severity.rank:
+            severities[finding] = severity
+    return severities
+
+
+def with_requirements_enforced(
+    findings: Iterable[Finding], results: Iterable[FileResult], options: Options
+) -> list[Finding]:
+    """Apply the `enforced_severities` of some results to their findings. Several results may share a finding."""
+    severities: dict[Finding, Severity] = {}
+    for result in results:
+        severities |= enforced_severities(result, options)
+    if not severities:
+        return [*findings]
+    return [
+        replace(finding, severity=severities[finding], is_enforced=True) if finding in severities else finding
+        for finding in findings
+    ]
+
+
+def _breaking(result: FileResult, custom_rules: Collection[str]) -> list[Finding]:
+    """Return the errors and warnings that stand for a requirement which does not hold."""
+    faults = [
+        finding
+        for finding in result.findings
+        if finding.meaning.role is FindingRole.FAULT and finding.severity is not Severity.NOTE
+    ]
+    breaking = {*against_requirements(result.proof, faults)}
+    breaking.update(finding for finding in faults if finding.code in custom_rules)
+    causes = {cause for finding in breaking for cause in finding.causes}
+
+    def stands_for_requirement(finding: Finding) -> bool:
+        places = (finding.file, finding.span), finding.stable_location
+        if causes.isdisjoint((finding.code, *place) for place in places):
+            return finding in breaking
+        # A broken link leaves the error to the requirement that needs it. Outdated tables replace their consequences.
+        return not finding.meaning.affects_verdict
+
+    return [*filter(stands_for_requirement, faults)]
+
+
+def has_open_requirement(
+    results: Iterable[tuple[FileResult, Verdict]], reported: Iterable[Finding], options: Options
+) -> bool:
+    """Return whether a requirement lacks its proof for a reason that is neither an error nor accepted."""
+    shown = {(finding.code, finding.file, finding.span) for finding in reported}
+
+    def is_accepted(finding: Finding) -> bool:
+        is_hidden = (finding.code, finding.file, finding.span) not in shown
+        return is_hidden or configured_severity(selectors_of(finding), options.severities) is not None
+
+    return any(_is_open(result, verdict, is_accepted, options) for result, verdict in results)
+
+
+def _is_open(result: FileResult, verdict: Verdict, is_accepted: Callable[[Finding], bool], options: Options) -> bool:
+    if not result.proof.states_requirements:
+        return False
+    states = {entry.state for entry in abridged(verdict.requirements)}
+    states.update(entry.state for entry in verdict.properties if entry.name in STATED)
+    if result.summary.complete and states <= {State.HOLDS}:
+        return False
+    breaking = _breaking(result, {policy.code for policy in options.policies})
+    obstacles = [finding for finding in breaking if finding.is_guess]
+    if not result.summary.complete:
+        obstacles += _gap_findings(result)
+    if not all(map(is_accepted, obstacles)):
+        return True
+    # Some checks leave a requirement unchecked without a finding. So does a rule that ``--select`` omits.
+    errors = [finding for finding in result.findings if finding.severity is Severity.ERROR]
+    if options.select or not all(map(is_accepted, (*errors, *breaking))):
+        return False
+    accepted = [finding for finding in result.findings if finding.meaning.affects_verdict and is_accepted(finding)]
+    reasons = [*breaking, *obstacles, *errors, *accepted]
+    unchecked = [entry for entry in abridged(verdict.requirements) if entry.state is State.UNCHECKED]
+    return not (reasons and _may_explain_all(reasons, unchecked, verdict))
+
+
+def _may_explain_all(findings: Iterable[Finding], unchecked: Sequence[RequirementState], verdict: Verdict) -> bool:
+    """Return whether each `unchecked` requirement has one of some findings. One that names no entry may concern any."""
+    keys = {entry.topic for entry in abridged(verdict.requirements)} if unchecked else set()
+    named: set[object] = set()
+    for finding in findings:
+        own = {key for _, _, key in finding.concerns or ()}.union((finding.affected or Affected()).topics)
+        own |= keys.intersection([finding.data.get("topic")])
+        if not own:
+            return True
+        named |= {*own, (finding.file, finding.span.start.line)}
+    return all(entry.findings or entry.topic in named or (entry.file, entry.line) in named for entry in unchecked)
+
+
+def _gap_findings(result: FileResult) -> Iterator[Finding]:
+    codes = {gap.code for gap in result.proof.gaps}
+    return (finding for finding in result.findings if finding.code in codes)
+
+
+def against_requirements(proof: Proof, findings: Iterable[Finding]) -> Iterator[Finding]:
+    """Yield the findings that refute a stated requirement, put it in doubt, or explain why it cannot be checked."""
+    unchecked = {entry.id for entry in abridged(proof.requirements) if entry.unchecked and entry.input_error is None}
+    for finding in findings:
+        meaning = finding.meaning
+        is_required_duplicate = meaning.is_about_repeats and finding.concerns is not None and bool(meaning.refutes)
+        is_at_unchecked = (finding.file, finding.span, finding.data.get("topic")) in unchecked
+        doubts = meaning.doubts if meaning.doubts >= STATED else _doubted(finding, proof)
+        if is_required_duplicate or is_at_unchecked or not STATED.isdisjoint(meaning.refutes | doubts):
+            yield finding
 
 
 def why_uncertifiable(requirements: Iterable[RequirementState]) -> str:

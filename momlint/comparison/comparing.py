@@ -1,14 +1,8 @@
 """Implements ``check --base``: compares the work tree with the revision that runs, and adds the effects to the report.
 
-The comparison runs in the main process, between grouping and checking. It copies the base only if an input may read
-an edited file.
-
-Reduces the large tables of a topology file to the rows that a comparison with its base needs.
-
-Those are the rows of the anchors, of the stems whose rows differ, and of the stems with a finding (see
-`momlint.lint.classes`). Both revisions keep the same stems, and each row keeps its line.
-
-Reports the changed paths that ``check --base`` cannot compare: submodules, parts of a folder, and large tables.
+`BaseComparison` runs in the main process, between grouping and checking. It copies the base only if an input may read
+an edited file. It also reports the changed paths that it cannot compare: submodules, parts of a folder, and some large
+tables.
 """
 
 from __future__ import annotations
@@ -45,7 +39,6 @@ from momlint.checking.pipeline import lint_unit
 from momlint.checking.results import add_problem, guarded
 from momlint.checking.units import files_of
 from momlint.comparison.causes.units import subjects_of
-from momlint.comparison.large_tables import changed_rows
 from momlint.comparison.proofs.check import CheckedUnit, FormerProofs, LostProofs, topology_file_of
 from momlint.comparison.proofs.verdicts import PROOF_LOST
 from momlint.comparison.versions import FileVersions, OpenedFiles
@@ -248,6 +241,7 @@ class BaseComparison:
         reduced: set[str] = set()
         if self._copy is None or not by_class:
             return options, reduced
+        from momlint.comparison.large_tables import changed_rows
 
         for result in by_class:
             file = result.file or ""

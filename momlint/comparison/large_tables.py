@@ -1,3 +1,9 @@
+"""Reduces the large tables of a topology file to the rows that a comparison with its base needs.
+
+Those are the rows of the anchors, of the stems whose rows differ, and of the stems with a finding (see
+`momlint.checking.large_tables`). Both revisions keep the same stems, and each row keeps its line.
+"""
+
 from __future__ import annotations
 
 from collections.abc import Sequence

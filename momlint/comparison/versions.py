@@ -1,6 +1,7 @@
-"""Shares the bridged topology files that one step of a comparison has read with the later steps.
+"""Gives the steps of ``check --base`` the two versions of a file.
 
-Relates findings to the two versions of a file that ``check --base`` compares.
+`OpenedFiles` shares the bridged topology files that one step has read with the later steps. `FileVersions` relates
+findings to the old and the new text.
 """
 
 from __future__ import annotations

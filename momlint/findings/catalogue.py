@@ -1,12 +1,11 @@
-"""Loads the rule definitions in ``rules/`` and finds the check that implements each rule.
+"""Loads the rule definitions in ``rules/``.
 
 Each rule is a file ``rules/<family>/<CODE>-<id>.yaml``. The path gives its code, id and category, so ``--select`` only
-needs to list directories. The content is read on demand. `momlint.base.rule_files` has the traits.
+needs to list directories. The content is read on demand. `meanings_of` reads its ``verdict`` section, which declares
+what the rule's findings mean for a proof. `momlint.base.rule_files` has the traits.
 
 A rule that covers several faults lists them as *kinds*. A *selector* is a code, with the kind if there is one:
 ``MOM808/wrong-port``. Settings match selectors by prefix, so a code covers its kinds, and a kind beats its code.
-
-Reads the ``verdict`` section of a rule file, which declares what the rule's findings mean for a proof.
 """
 
 from __future__ import annotations

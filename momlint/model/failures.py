@@ -1,19 +1,10 @@
-"""Defines the answer to one question: what happens to a route in a scenario?
+"""Defines a failure and a scenario, and counts the failures that ``tolerate`` covers without listing them.
 
-The routed and the bridged analyser give the same records. ``trace``, ``why``, ``diff``, ``view`` and the editors select
-routes and scenarios, and format the answers. For example::
+Brokers, links and colours are indices into the lists of the `Topology`. For example, ``Failure.of(brokers=[2])`` stops
+its third broker.
 
-    answers = RoutedAnswers(topology)
-    answer = answers.of(Route(publisher, subscriber, "orders"), answers.scenario(failed=["hub-a"]))
-
-Brokers, links and colours are indices into the lists of the `Topology`.
-
-Counts and worst examples come from the analysers' arrays and bit sets. A walk is computed only if a command shows it.
-
-Counts the failures that ``tolerate`` covers, and those that exempt a route, without listing them.
-
-Such a failure exempts a route only if it stops the broker at one end, and every takeover target of that broker. Each
-member of a cluster counts as one broker.
+`FailureCounter` also counts the failures that exempt a route. A tolerated failure does so only if it stops the broker
+at one end, and every takeover target of that broker. Each member of a cluster counts as one broker.
 
 The number of failures that stop some brokers depends only on their `Profile`, so it is computed once per profile with
 binomial coefficients. Inclusion and exclusion then combines the two ends of a route, and the cases of ``tolerate``.

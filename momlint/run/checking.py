@@ -1,6 +1,6 @@
-"""Opens the deployments and topologies of a run without checking them.
+"""Runs one check: validates the arguments, finds the inputs, and passes their units to `momlint.checking`.
 
-Runs one check: validates the arguments, finds the inputs, and passes their units to `momlint.checking`.
+Start with `Run`. A command that needs only the topologies, such as ``inspect``, passes it to `open_units` instead.
 """
 
 from __future__ import annotations
@@ -50,39 +50,6 @@ if TYPE_CHECKING:
 
 #: Opens a topology file. The second argument opens all of it, within the time limit.
 Opener: TypeAlias = "Callable[[str, Callable[[], Opened]], Opened]"
-
-
-def open_units(
-    run: Run, read_stdin: Callable[[], bytes], *, remainders: bool = False, opener: Opener | None = None
-) -> list[Opened]:
-    """Open each deployment or topology that is not included in another one.
-
-    Add those that cannot be read to `Inputs.failures`. See `momlint.readers.inputs.census` for `remainders`.
-    """
-    from momlint.model.opened import without_included
-
-    with run.inputs.reading():
-        return without_included(_open_each(run, read_stdin, opener, remainders=remainders))
-
-
-def _open_each(run: Run, read_stdin: Callable[[], bytes], opener: Opener | None, *, remainders: bool) -> list[Opened]:
-    from momlint.checking.reading import open_unit  # The hook loads no parser if no changed file matters.
-
-    read_stdin = run.inputs.take_piped_packaging(read_stdin)
-    options, opened = run.options, []
-    for unit in run.inputs.units(supplements=remainders):
-        if not isinstance(unit, str) and unit.is_supplement:
-            continue
-        workspace = options.workspace({options.stdin_name: read_stdin()} if unit == STDIN else None)
-        try:
-            read = partial(open_unit, options.stdin_name if unit == STDIN else unit, workspace)
-            in_time = partial(workspace.in_time, read, file_count(unit))
-            opened.append(opener(unit, in_time) if opener and isinstance(unit, str) and unit != STDIN else in_time())
-        except OSError as error:
-            run.inputs.failures.append(phrase("input-failed", file=first_file(unit), why=reason(error)))
-        except ReadTimeout as error:
-            run.inputs.failures.append(f"{first_file(unit)}: {error}")
-    return opened
 
 
 def _discard(_: str) -> None:
@@ -229,6 +196,39 @@ class Run:
             return workers_allowed(1)  # The checks write to one folder.
         is_stated = self.arguments.jobs is not None or self.settings.jobs is not None
         return workers_allowed(self.options.jobs if is_stated else None)
+
+
+def open_units(
+    run: Run, read_stdin: Callable[[], bytes], *, remainders: bool = False, opener: Opener | None = None
+) -> list[Opened]:
+    """Open each deployment or topology that is not included in another one.
+
+    Add those that cannot be read to `Inputs.failures`. See `momlint.readers.inputs.census` for `remainders`.
+    """
+    from momlint.model.opened import without_included
+
+    with run.inputs.reading():
+        return without_included(_open_each(run, read_stdin, opener, remainders=remainders))
+
+
+def _open_each(run: Run, read_stdin: Callable[[], bytes], opener: Opener | None, *, remainders: bool) -> list[Opened]:
+    from momlint.checking.reading import open_unit  # The hook loads no parser if no changed file matters.
+
+    read_stdin = run.inputs.take_piped_packaging(read_stdin)
+    options, opened = run.options, []
+    for unit in run.inputs.units(supplements=remainders):
+        if not isinstance(unit, str) and unit.is_supplement:
+            continue
+        workspace = options.workspace({options.stdin_name: read_stdin()} if unit == STDIN else None)
+        try:
+            read = partial(open_unit, options.stdin_name if unit == STDIN else unit, workspace)
+            in_time = partial(workspace.in_time, read, file_count(unit))
+            opened.append(opener(unit, in_time) if opener and isinstance(unit, str) and unit != STDIN else in_time())
+        except OSError as error:
+            run.inputs.failures.append(phrase("input-failed", file=first_file(unit), why=reason(error)))
+        except ReadTimeout as error:
+            run.inputs.failures.append(f"{first_file(unit)}: {error}")
+    return opened
 
 
 def _add_failures(report: Report, failures: Sequence[str]) -> None:

@@ -3,7 +3,7 @@
 With ``--changed``, only the units that read a changed file are checked. The cache then keeps an *index* of the current
 folder: its inputs, and all files that its units read. If no changed file is in the index, the run reads nothing.
 
-Reports the inputs that belong to no unit, although they may hold requirements.
+An input that belongs to no unit may still hold requirements. `closed_link_results` and `uncompared_results` report it.
 """
 
 from __future__ import annotations

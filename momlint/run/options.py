@@ -1,8 +1,7 @@
-"""Validates the arguments and merges them with the configuration file.
+"""Validates the arguments of a run, and merges them with the settings file into the `Options` of a check.
 
-Defines the unvalidated arguments of a run.
-
-Defines the options that control reading, such as ``--root``, ``--var`` and ``--render``.
+`Arguments` holds what the command line or the Python API has given, and `options_of` converts it. `ReadingOptions` has
+the options that control reading, such as ``--root``, ``--var`` and ``--render``.
 """
 
 from __future__ import annotations
@@ -57,6 +56,94 @@ _BOUNDS = {
 
 #: The upper limit of ``--max-file-mb``. A larger file would not fit in memory once parsed.
 LARGEST_FILE = 100_000
+
+
+class Arguments(NamedTuple):
+    """The arguments of ``check``. `None` means that an option was not given."""
+
+    paths: Sequence[str]
+    engine: str | None = None
+    nusmv: str | None = None
+    solver: str | None = None
+    select: Sequence[str] = ()
+    ignore: Sequence[str] = ()
+    exclude: Sequence[str] = ()
+    format: str | None = None
+    output: str | None = None
+    fail_on: str | None = None
+    timeout: float | None = None
+    bound: str | None = None
+    protocol: bool = False
+    spark: str | None = None
+    spark_conf: Sequence[str] = ()
+    table: Sequence[str] = ()
+    runner: str | None = None
+    shard_seconds: float | None = None
+    shard_memory: int | None = None
+    jobs: str | None = None
+    config: str | None = None
+    explain_transients: bool = False
+    report: Sequence[str] = ()
+    coverage: bool = False
+    certificate: str | None = None
+    quiet: bool = False
+    root: str | None = None
+    max_file_mb: int | None = None
+    force_exclude: bool = False
+    inputs_only: bool = False
+    notes: str | None = None
+    baseline: str | None = None
+    stdin_filename: str | None = None
+    statistics: bool = False
+    watch: bool = False
+    also: Sequence[str] = ()
+    strict: bool = False
+    var: Sequence[str] = ()
+    var_file: Sequence[str] = ()
+    render: bool | None = None
+    values: Sequence[str] = ()
+    changed: bool = False
+    no_respect_gitignore: bool = False
+    allow_empty: bool = False
+    fix: bool = False
+    diff: bool = False
+    cache_dir: str | None = None
+    no_cache: bool = False
+    deletions: bool = False
+    base: str | None = None
+    verbose: bool = False
+    force: bool = False
+
+
+class ReadingOptions(NamedTuple):
+    """The reading options as given on the command line. The methods raise `UsageError` for invalid values."""
+
+    root: str | None = None
+    max_file_mb: int | None = None
+    var: Sequence[str] = ()
+    var_file: Sequence[str] = ()
+    render: bool | None = None
+    values: Sequence[str] = ()
+
+    @property
+    def max_bytes(self) -> int:
+        """Return the size limit of one file, in bytes."""
+        if self.max_file_mb is not None and not 1 <= self.max_file_mb <= LARGEST_FILE:
+            raise UsageError(f"--max-file-mb must be from 1 to {LARGEST_FILE:,}, not {self.max_file_mb}")
+        return (self.max_file_mb or MAX_MEGABYTES) * MEGABYTE
+
+    def root_or(self, otherwise: str | None) -> str | None:
+        """Return the ``--root`` folder, or `otherwise` if the option was not given."""
+        if self.root is None:
+            return otherwise
+        if not os.path.isdir(self.root):
+            raise UsageError(f"--root: there is no folder {self.root}")
+        return self.root
+
+    def access(self, file: str) -> Access:
+        """Return the read access of a topology file: ``--root``, its configuration's folder, or else its own folder."""
+        folder = configured_folder(file)
+        return Access.of(file, self.root_or(folder and within_work_tree(folder, file)), self.max_bytes)
 
 
 def options_of(arguments: Arguments) -> Options:
@@ -446,63 +533,6 @@ def _variable_key(written: str, base: str, where: str) -> str:
     return f"{name}{MARK}{path}"
 
 
-class Arguments(NamedTuple):
-    """The arguments of ``check``. `None` means that an option was not given."""
-
-    paths: Sequence[str]
-    engine: str | None = None
-    nusmv: str | None = None
-    solver: str | None = None
-    select: Sequence[str] = ()
-    ignore: Sequence[str] = ()
-    exclude: Sequence[str] = ()
-    format: str | None = None
-    output: str | None = None
-    fail_on: str | None = None
-    timeout: float | None = None
-    bound: str | None = None
-    protocol: bool = False
-    spark: str | None = None
-    spark_conf: Sequence[str] = ()
-    table: Sequence[str] = ()
-    runner: str | None = None
-    shard_seconds: float | None = None
-    shard_memory: int | None = None
-    jobs: str | None = None
-    config: str | None = None
-    explain_transients: bool = False
-    report: Sequence[str] = ()
-    coverage: bool = False
-    certificate: str | None = None
-    quiet: bool = False
-    root: str | None = None
-    max_file_mb: int | None = None
-    force_exclude: bool = False
-    inputs_only: bool = False
-    notes: str | None = None
-    baseline: str | None = None
-    stdin_filename: str | None = None
-    statistics: bool = False
-    watch: bool = False
-    also: Sequence[str] = ()
-    strict: bool = False
-    var: Sequence[str] = ()
-    var_file: Sequence[str] = ()
-    render: bool | None = None
-    values: Sequence[str] = ()
-    changed: bool = False
-    no_respect_gitignore: bool = False
-    allow_empty: bool = False
-    fix: bool = False
-    diff: bool = False
-    cache_dir: str | None = None
-    no_cache: bool = False
-    deletions: bool = False
-    base: str | None = None
-    verbose: bool = False
-    force: bool = False
-
-
 def paths_of(arguments: Arguments) -> list[str]:
     """Return the paths to check, with defaults applied. Raise `UsageError` for an invalid ``--stdin-filename``."""
     name = arguments.stdin_filename
@@ -514,34 +544,3 @@ def paths_of(arguments: Arguments) -> list[str]:
     if not os.path.basename(name) or os.path.isdir(name):
         raise UsageError(f"--stdin-filename must be the name of a file, not {name!r}")
     return paths
-
-
-class ReadingOptions(NamedTuple):
-    """The reading options as given on the command line. The methods raise `UsageError` for invalid values."""
-
-    root: str | None = None
-    max_file_mb: int | None = None
-    var: Sequence[str] = ()
-    var_file: Sequence[str] = ()
-    render: bool | None = None
-    values: Sequence[str] = ()
-
-    @property
-    def max_bytes(self) -> int:
-        """Return the size limit of one file, in bytes."""
-        if self.max_file_mb is not None and not 1 <= self.max_file_mb <= LARGEST_FILE:
-            raise UsageError(f"--max-file-mb must be from 1 to {LARGEST_FILE:,}, not {self.max_file_mb}")
-        return (self.max_file_mb or MAX_MEGABYTES) * MEGABYTE
-
-    def root_or(self, otherwise: str | None) -> str | None:
-        """Return the ``--root`` folder, or `otherwise` if the option was not given."""
-        if self.root is None:
-            return otherwise
-        if not os.path.isdir(self.root):
-            raise UsageError(f"--root: there is no folder {self.root}")
-        return self.root
-
-    def access(self, file: str) -> Access:
-        """Return the read access of a topology file: ``--root``, its configuration's folder, or else its own folder."""
-        folder = configured_folder(file)
-        return Access.of(file, self.root_or(folder and within_work_tree(folder, file)), self.max_bytes)

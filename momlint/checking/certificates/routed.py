@@ -1,4 +1,4 @@
-"""Verify a certificate file: read its records, compare the file digests and check the claims.
+"""Reads a certificate file, and verifies the records of routed topologies: their file digests, and then their claims.
 
 ``momlint verify`` calls `read_records`, and then `accept` for each record.
 """

@@ -1,13 +1,18 @@
-"""Lists every topic of a file that was checked by class, although the result has only one of each class.
+"""Picks the rows of large tables that a command other than ``check`` needs, because it cannot read them all.
 
-Finds the stems that a comparison of two versions of a topology file needs.
+A *stem* is a topic without the prefixes that links add or strip. A *sample* is the topology file with the rows of a few
+stems, and of those that all others depend on (the *anchors*).
 
-If the network is the same, a stem with the same rows has the same result, so only the others need a comparison. An edit
-of the network can affect any stem. Stems that share a class in both versions still change in the same way.
+| Command | Function | Stems |
+|---|---|---|
+| ``trace`` | `sample_of` | That of its topic |
+| ``view`` | `drawn_sample` | Those with a finding, and some for each pair of brokers |
+| ``diff`` | `change_between`, `by_class` | Those whose result can differ between the two versions |
 
-Picks a *sample* for a command that cannot read all rows: the anchors, and the few stems that it is about.
+If the network is the same in both versions, a stem with the same rows has the same result. An edit of the network can
+affect any stem, but the stems that share a class in both versions change in the same way.
 
-`trace` needs the stem of its topic, and `view` those of the failing classes. `versions` picks for a comparison.
+`MemberRows` lists every topic of a class, although the result of a check has only one of them.
 """
 
 from __future__ import annotations
@@ -40,6 +45,76 @@ _MAX_LISTED: Final = 1_000
 MAX_STEMS: Final = 20_000
 #: A diagram has at most this many stems with a finding, and this many for a pair of brokers.
 _MAX_DRAWN, _MAX_FOR_PAIR = 500, 20
+
+
+def catalogue_of(file: str, options: Options) -> Catalogue:
+    """Read the tables of a topology file. Raise `Dependent`, also after an input error."""
+    try:
+        return Catalogue(file, options)
+    except Unreadable as error:
+        raise Dependent("a table or the network has an input error") from error
+
+
+def sample_of(catalogue: Catalogue, stems: Collection[str | None]) -> Slice:
+    """Return the slice with the anchors and some stems. None stands for the rows that are not data."""
+    units = catalogue.units
+    chosen = [units.numbers[stem] for stem in stems if stem in units.numbers]
+    if None in stems:
+        chosen += range(len(units.numbers), len(units.stems))
+    return catalogue.cut([chosen])[0]
+
+
+def one_of_each_class(catalogue: Catalogue) -> list[str | None]:
+    """Return the stem that stands for each class. Raise `Dependent` if they are too many for a sample."""
+    if len(catalogue.sizes) > MAX_STEMS:
+        raise Dependent(f"its topics form more than {MAX_STEMS:,} classes")
+    return [catalogue.units.stems[unit] for unit in catalogue.sizes]
+
+
+def class_numbers(catalogue: Catalogue) -> dict[str | None, int]:
+    """Return the number of each stem's class. The anchors have none."""
+    stems, numbers = catalogue.units.stems, {}
+    for number, members in enumerate(catalogue.classes):
+        numbers.update(dict.fromkeys(map(stems.__getitem__, members), number))
+    return numbers
+
+
+def stems_with_findings(catalogue: Catalogue, result: FileResult) -> Iterator[str | None]:
+    """Yield the stems that do not simply hold in the `result` of all classes."""
+    concerned = {id_ for finding in result.findings for id_ in finding.concerns or ()}
+    for entry in result.proof.requirements:
+        if entry.violated or entry.undecided or entry.id in concerned or (entry.unchecked and not entry.input_error):
+            yield catalogue.stems.split(entry.stated_filter or entry.topic)[1]
+    located = {location for finding in result.findings for location in locations_of(finding)}
+    for rows, units in zip(catalogue.units.tables, catalogue.units.of_rows, strict=True):
+        for unit in units[rows.rows_at(located)].tolist():
+            yield catalogue.units.stems[unit]
+
+
+def drawn_sample(catalogue: Catalogue, result: FileResult, pairs: Iterable[Sequence[str]]) -> Slice:
+    """Return the sample for a diagram. It has the stems with a finding, and some for each pair of brokers."""
+    stems = [*dict.fromkeys(stems_with_findings(catalogue, result))]
+    if len(stems) > _MAX_DRAWN:
+        numbers = class_numbers(catalogue)
+        first_of_class: dict[int | None, str | None] = {}
+        for stem in stems:
+            first_of_class.setdefault(numbers.get(stem), stem)
+        stems = [*first_of_class.values()][:_MAX_DRAWN]
+    for brokers in pairs:
+        stems += [*_stems_naming(catalogue, brokers)][:_MAX_FOR_PAIR]
+    return sample_of(catalogue, stems)
+
+
+def _stems_naming(catalogue: Catalogue, brokers: Sequence[str]) -> Iterator[str | None]:
+    """Yield a stem of each class that has one row with all the `brokers` in its cells."""
+    units = catalogue.units
+    patterns = units.patterns()
+    for unit in catalogue.sizes:
+        for row in units.rows_of(patterns[unit]):
+            cells = " ".join(row.values.values())
+            if all(broker in cells for broker in brokers):
+                yield units.stems[unit]
+                break
 
 
 def resolved_topics(catalogue: Catalogue) -> Iterator[tuple[Sequence[Broker], Topic, list[str]]]:
@@ -197,73 +272,3 @@ def by_class(old: Catalogue, new: Catalogue) -> dict[str | None, int]:
     if len(sizes) > MAX_STEMS:
         raise Dependent(f"the change concerns more than {MAX_STEMS:,} classes of topics")
     return sizes
-
-
-def catalogue_of(file: str, options: Options) -> Catalogue:
-    """Read the tables of a topology file. Raise `Dependent`, also after an input error."""
-    try:
-        return Catalogue(file, options)
-    except Unreadable as error:
-        raise Dependent("a table or the network has an input error") from error
-
-
-def sample_of(catalogue: Catalogue, stems: Collection[str | None]) -> Slice:
-    """Return the slice with the anchors and some stems. None stands for the rows that are not data."""
-    units = catalogue.units
-    chosen = [units.numbers[stem] for stem in stems if stem in units.numbers]
-    if None in stems:
-        chosen += range(len(units.numbers), len(units.stems))
-    return catalogue.cut([chosen])[0]
-
-
-def one_of_each_class(catalogue: Catalogue) -> list[str | None]:
-    """Return the stem that stands for each class. Raise `Dependent` if they are too many for a sample."""
-    if len(catalogue.sizes) > MAX_STEMS:
-        raise Dependent(f"its topics form more than {MAX_STEMS:,} classes")
-    return [catalogue.units.stems[unit] for unit in catalogue.sizes]
-
-
-def class_numbers(catalogue: Catalogue) -> dict[str | None, int]:
-    """Return the number of each stem's class. The anchors have none."""
-    stems, numbers = catalogue.units.stems, {}
-    for number, members in enumerate(catalogue.classes):
-        numbers.update(dict.fromkeys(map(stems.__getitem__, members), number))
-    return numbers
-
-
-def stems_with_findings(catalogue: Catalogue, result: FileResult) -> Iterator[str | None]:
-    """Yield the stems that do not simply hold in the `result` of all classes."""
-    concerned = {id_ for finding in result.findings for id_ in finding.concerns or ()}
-    for entry in result.proof.requirements:
-        if entry.violated or entry.undecided or entry.id in concerned or (entry.unchecked and not entry.input_error):
-            yield catalogue.stems.split(entry.stated_filter or entry.topic)[1]
-    located = {location for finding in result.findings for location in locations_of(finding)}
-    for rows, units in zip(catalogue.units.tables, catalogue.units.of_rows, strict=True):
-        for unit in units[rows.rows_at(located)].tolist():
-            yield catalogue.units.stems[unit]
-
-
-def drawn_sample(catalogue: Catalogue, result: FileResult, pairs: Iterable[Sequence[str]]) -> Slice:
-    """Return the sample for a diagram. It has the stems with a finding, and some for each pair of brokers."""
-    stems = [*dict.fromkeys(stems_with_findings(catalogue, result))]
-    if len(stems) > _MAX_DRAWN:
-        numbers = class_numbers(catalogue)
-        first_of_class: dict[int | None, str | None] = {}
-        for stem in stems:
-            first_of_class.setdefault(numbers.get(stem), stem)
-        stems = [*first_of_class.values()][:_MAX_DRAWN]
-    for brokers in pairs:
-        stems += [*_stems_naming(catalogue, brokers)][:_MAX_FOR_PAIR]
-    return sample_of(catalogue, stems)
-
-
-def _stems_naming(catalogue: Catalogue, brokers: Sequence[str]) -> Iterator[str | None]:
-    """Yield a stem of each class that has one row with all the `brokers` in its cells."""
-    units = catalogue.units
-    patterns = units.patterns()
-    for unit in catalogue.sizes:
-        for row in units.rows_of(patterns[unit]):
-            cells = " ".join(row.values.values())
-            if all(broker in cells for broker in brokers):
-                yield units.stems[unit]
-                break

@@ -2,12 +2,9 @@
 
 The search knows no format. Each trial reads and checks the topology file or deployment again, with other texts.
 
-1. `subjects` finds the files that a faulty unit reads in either revision.
-2. `suspects` ranks their hunks by what the findings say, and `forgotten` finds the lines that a rename has missed.
-3. `search` tries those lines, then single hunks, and then a few pairs.
-4. `wording` gives the findings that a trial removes one root cause. `undoing` quotes the old value or the removed
-   lines, and `quoting` and `read_values` keep secrets out of them.
-5. `plain` finds the block that a check without a base prints. The cause keeps its help and its places.
+1. `units` finds the files that a faulty unit reads in either revision.
+2. `search` ranks their hunks, and tries them.
+3. `check` gives the findings that a trial removes one root cause. `undoing` words its advice without secrets.
 
 No finding changes its identity or its location.
 

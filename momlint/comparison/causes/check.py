@@ -1,10 +1,7 @@
-"""Gives the new findings of a run their changed lines.
+"""Gives each new finding of a run the changed line that causes it, as its root cause. Start with `ChangedLines`.
 
-Words the root cause that a trial of a change has shown.
-
-Finds the block that a check without a base prints for some findings. The block of a changed line keeps its help.
-
-Masks what may be secret in both versions of the hunks that a report quotes.
+`cause_of` words what a trial has shown. The cause keeps the help and the places that a check without a base prints,
+which `PlainCheck` finds. `Quoter` masks what may be secret in both versions of the quoted hunks.
 """
 
 from __future__ import annotations

@@ -1,12 +1,10 @@
-"""Tries the suspects of a change in order, until each new finding has a cause or the budget ends.
+"""Undoes the hunks of a change in order, until each new finding has a cause or the budget ends.
 
-Finds the names and numbers that a change replaces, and the lines that still have the old ones.
+`Clues` ranks the hunks by what the findings say, so that the first trials are the most likely to remove one. `Search`
+tries the lines that a rename has missed, then single hunks, and then a few pairs.
 
 A change that turns ``hub-lon`` into ``hub-london`` and ``dmz-lon`` into ``dmz-london`` renames ``lon``, in two places.
-
-Decides what each search covers: a topology file or a deployment, with the files that it reads in either revision.
-
-Ranks the hunks of a change, so that the first trials are the most likely to remove a finding.
+`renames_in` finds such names and numbers, and `missed_lines` the lines that still have the old ones.
 """
 
 from __future__ import annotations

@@ -1,10 +1,8 @@
-"""Decides what a report may show of a changed line, from what the readers made of its value.
+"""Words the edit that undoes a hunk. It quotes whole values and removed lines, unless they may be secret.
 
 The syntax of a topology file, a broker's configuration or a manifest says what a value means, so patterns find their
-secrets. A *variable* has no such meaning, whatever its name. Every line of any other file counts as a variable. Its
-value is shown only if a reader has taken it for a host, a port, a topic or the name of an object.
-
-Words the edit that undoes a hunk. It quotes whole values, and the text of removed lines.
+secrets. A *variable* has no such meaning, whatever its name. Every line of any other file counts as a variable.
+`ReadValues` shows its value only if a reader has taken it for a host, a port, a topic or the name of an object.
 """
 
 from __future__ import annotations

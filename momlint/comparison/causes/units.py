@@ -1,17 +1,21 @@
+"""Decides what each search for a changed line covers: a unit with a fault, and its files in either revision."""
+
 from __future__ import annotations
 
 import posixpath
 from collections.abc import Iterator, Sequence
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.checking.base_revision import names_in
 from momlint.checking.results import FileResult
 from momlint.comparison.proofs.check import CheckedUnit, LostProofs, topology_file_of
-from momlint.comparison.proofs.routes import RouteFindings
 from momlint.findings import Severity
 from momlint.model.units import Deployment, Unit
 from momlint.source.revisions.hunks import ChangedTexts
 from momlint.source.workspace import Workspace
+
+if TYPE_CHECKING:
+    from momlint.comparison.proofs.routes import RouteFindings
 
 
 class Subject(NamedTuple):

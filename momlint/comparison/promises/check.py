@@ -1,15 +1,12 @@
-"""Reports the weaker promises of the topology files that a change touches, for ``check --base`` (MOM857).
+"""Reports a change that promises or checks less than its base, for ``check --base`` (MOM857).
 
-Finds the checks that a change drops: a topology file that is no longer read, or its ``deployment`` or ``design``.
-
-The topology may promise the same routes afterwards, but nothing checks them against what runs.
-
-Finds the edited line or cell that weakens a promise, by undoing hunks and comparing the topologies again.
-
-Finds the new settings that let a run pass although a proof is lost.
-
-A change brings its own settings, so it could break a route and set ``fail-on = "never"`` beside that. A new setting
-that hides nothing gets no note. A custom rule is a requirement, so its removal always gets one.
+- `WeakerPromises` compares the topology files that the change touches. `EditSearch` finds the line or cell that weakens
+  a promise, by undoing hunks and comparing the topologies again.
+- `DroppedChecks` finds a topology file that is no longer read, or that has lost its ``deployment`` or ``design``. It
+  may promise the same routes, but nothing checks them against what runs.
+- `LooserSettings` finds the new settings that let a run pass although a proof is lost. A change could break a route and
+  set ``fail-on = "never"`` beside that. A new setting that hides nothing gets no note. A custom rule is a requirement,
+  so its removal always gets one.
 """
 
 from __future__ import annotations

@@ -1,12 +1,11 @@
-"""Finds the ``durable`` entries whose acknowledged messages a change exposes to a tolerated failure.
+"""Finds the failures that the routes and stores of a new version no longer have to survive.
 
-``check`` reports them as an error, so only ``diff`` lists them as a weaker promise.
+- `FailureComparison` compares the failures of the routes. A broker or link that is gone cannot fail.
+- `dropped_stores` finds the clusters and entries of a design whose replicas are no longer checked or protected.
+- `exposed_writes` finds the ``durable`` entries whose acknowledged messages a tolerated failure can now lose. ``check``
+  reports them as an error, so only ``diff`` lists them as a weaker promise.
 
-Finds the failures that the routes no longer have to survive. A broker or link that is gone cannot fail.
-
-Finds the clusters and entries of a design whose replicas a new version no longer checks or protects.
-
-Defines the record of a weaker promise.
+Each result is a `Weakening`, as in the other modules of this folder.
 """
 
 from __future__ import annotations

@@ -1,11 +1,10 @@
-"""Finds the subscribers that a new version lets receive several copies of a message.
-
-A new entry counts too, because duplicates are also checked for the topics that no entry requires.
-
-Finds the routes that a new version no longer requires or forbids, or for which it requires less.
+"""Finds the routes that a new version no longer requires or forbids, or for which it requires less.
 
 A requirement is a *block*: all routes from some publishers to some subscribers. Each side is a set of bits, one for
 each name. The blocks of the new version are subtracted from each old one, so entries may be split, merged or moved.
+
+`allowed_duplicates` finds the subscribers that may now receive several copies of a message. A new entry counts too,
+because duplicates are also checked for the topics that no entry requires.
 """
 
 from __future__ import annotations

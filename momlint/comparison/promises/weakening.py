@@ -1,9 +1,8 @@
-"""Lists the promises of a topology that its successors weaken.
+"""Lists the promises of a topology that its successors weaken: its routes, its failures and its specifications.
 
-Finds the specifications that a new version drops, or replaces with a formula that may require less.
-
-An old formula is kept if the new ones imply it by their structure. The layout, the order of ``&`` and ``|``, and a
-further or narrower condition therefore make no difference. The test is sound, but it misses other equivalences.
+`weaker_specs` keeps an old formula if the new ones imply it by their structure. The layout, the order of ``&`` and
+``|``, and a further or narrower condition therefore make no difference. The test is sound, but it misses other
+equivalences.
 """
 
 from __future__ import annotations

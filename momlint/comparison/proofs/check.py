@@ -1,13 +1,11 @@
 """Makes errors of the findings that withhold a proof of the base. MOM858 reports a loss that has no finding.
 
-Decides which gaps lie in a broker, link or file that the proof of the base used.
+Start with `LostProofs`. `FormerProofs` checks a topology file of the base, with its own deployment and settings.
 
 Any gap withholds a proof, because unread input may add a link. But a change may add an unrelated chart or an unread
-service without failing.
+service without failing. So `GapsInProof` counts only the gaps in a broker, link or file that the old proof used.
 
-Checks a topology file of the base revision, with its own deployment and its own settings.
-
-Marks the settings that the base did not need. The operator must apply them with the change.
+`with_new_marked` marks the settings that the base did not need. The operator must apply them with the change.
 """
 
 from __future__ import annotations

@@ -1,13 +1,11 @@
-"""Decides which finding stands for each lost route, and whether the change accepts the loss.
+"""Finds the required routes that a change loses, and the finding that stands for each.
 
-A new finding of the check is the best one. But a gap withdraws findings, and one finding covers all the duplicates that
-share a link. MOM858 then names the route. An exception that the base already had accepts no further route.
+A verdict is too coarse for that: it stays the same if it already had a doubt or a gap. So `RouteComparison` compares
+each route that both versions of a topology file require, as the read files deliver it.
 
-Compares the verdicts of one topology in two revisions.
-
-Compares each route that both versions of a topology file require, as the read files deliver it.
-
-A verdict is too coarse for that: it stays the same if it already had a doubt or a gap.
+`RouteFindings` prefers a new finding of the check. But a gap withdraws findings, and one finding covers all the
+duplicates that share a link. MOM858 then names the route. An exception that the base already had accepts no further
+route.
 """
 
 from __future__ import annotations

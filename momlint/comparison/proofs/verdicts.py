@@ -1,3 +1,5 @@
+"""Compares the verdicts of one topology in two revisions, and lists the properties and requirements that are lost."""
+
 from __future__ import annotations
 
 from collections.abc import Sequence

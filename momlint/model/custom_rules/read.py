@@ -1,6 +1,6 @@
-"""Builds the JSON Schema of custom rule files, for editors.
+"""Parses custom rule files, and reports all errors together with their lines and columns.
 
-Parses custom rule files, and reports all errors together with their lines and columns.
+`json_schema` describes the same files for editors.
 """
 
 from __future__ import annotations
@@ -56,6 +56,34 @@ PARAMETERS: Mapping[str, tuple[str, ...]] = {
 TOPIC_KEYS = ("tags", "names")
 BROKER_KEYS = ("tags", "sites", "names")
 _COUNT = {"type": "integer", "minimum": 0, "maximum": MOST}
+
+
+def read_policies(paths: Sequence[str], base: str, where: str) -> tuple[CustomRule, ...]:
+    """Read the custom rules in `paths` and return them sorted by code.
+
+    `paths` are files or folders inside `base`, relative to it. `where` names the configuration in error messages.
+    Raises `UsageError` with one line per error.
+    """
+    access = Access(base, MAX_BYTES)
+    mistakes: list[str] = []
+    policies: list[CustomRule] = []
+    places: dict[str, str] = {}
+    for file in _files(paths, base, where, access):
+        try:
+            data = access.read(file)
+        except OSError as error:
+            raise UsageError(f"{where}: rules: {_shown(file)}: {reason(error)}") from error
+        for policy, place in _File(_shown(file), mistakes).read(data):
+            for kind, name in (("code", policy.code), ("id", policy.rule.id)):
+                if name in places:
+                    mistakes.append(f"{place}: the {kind} `{name}` is already used by {places[name]}")
+                places.setdefault(name, f"the rule at {place}")
+            policies.append(policy)
+    if len(policies) > MAX_RULES:
+        mistakes.append(f"{where}: rules: found {len(policies):,} rules, but the limit is {MAX_RULES:,}")
+    if mistakes:
+        raise UsageError(*mistakes)
+    return tuple(sorted(policies, key=lambda policy: policy.code))
 
 
 def _selector(description_text: str, **keys: str) -> dict[str, Any]:
@@ -151,34 +179,6 @@ def json_schema() -> dict[str, Any]:
             ),
         ],
     }
-
-
-def read_policies(paths: Sequence[str], base: str, where: str) -> tuple[CustomRule, ...]:
-    """Read the custom rules in `paths` and return them sorted by code.
-
-    `paths` are files or folders inside `base`, relative to it. `where` names the configuration in error messages.
-    Raises `UsageError` with one line per error.
-    """
-    access = Access(base, MAX_BYTES)
-    mistakes: list[str] = []
-    policies: list[CustomRule] = []
-    places: dict[str, str] = {}
-    for file in _files(paths, base, where, access):
-        try:
-            data = access.read(file)
-        except OSError as error:
-            raise UsageError(f"{where}: rules: {_shown(file)}: {reason(error)}") from error
-        for policy, place in _File(_shown(file), mistakes).read(data):
-            for kind, name in (("code", policy.code), ("id", policy.rule.id)):
-                if name in places:
-                    mistakes.append(f"{place}: the {kind} `{name}` is already used by {places[name]}")
-                places.setdefault(name, f"the rule at {place}")
-            policies.append(policy)
-    if len(policies) > MAX_RULES:
-        mistakes.append(f"{where}: rules: found {len(policies):,} rules, but the limit is {MAX_RULES:,}")
-    if mistakes:
-        raise UsageError(*mistakes)
-    return tuple(sorted(policies, key=lambda policy: policy.code))
 
 
 def _files(paths: Sequence[str], base: str, where: str, access: Access) -> Iterator[str]:

@@ -1,6 +1,4 @@
-"""Reads the specifications of a topology, and reports invalid ones (MOM102).
-
-Resolves the names in a parsed formula to ids, and checks their types.
+"""Reads the specifications of a topology: resolves their names to ids, checks their types, and reports errors (MOM102).
 
 A formula refers to one of two models, and its names decide which. The path model has the variables ``src``, ``dest``,
 ``loc``, ``colour`` and ``topic``. The failover model has clients, with names such as ``publisher1.pub_bro2``. In this

@@ -1,6 +1,7 @@
-"""Defines formulas with resolved names, for the model checkers and the SMV renderer.
+"""Parses CTL and LTL with NuSMV's syntax and precedence, and defines the two forms of a formula.
 
-Parses CTL and LTL with NuSMV's syntax and precedence, and records source offsets.
+`parse` returns a syntax tree, whose nodes have the character offsets `start` and `end` (exclusive). Once its names are
+resolved, it becomes the formula that the model checkers and the SMV renderer read.
 
 From lowest to highest precedence: ``->`` (right-associative); ``<->``; ``|``, ``xor``, ``xnor``; ``&``; LTL's ``U``,
 ``V``, ``S``, ``T``; unary temporal operators; ``=``, ``!=``; ``in``; ``union``; ``!``. Thus ``AF loc = 2`` means ``AF
@@ -11,8 +12,6 @@ There are two extensions to NuSMV. Any name may be quoted, and a keyword counts 
 
 The operator-precedence parser uses an explicit stack, so deep nesting cannot overflow it. Tests compare it with the
 grammar in tests/prove/routed/engines/lark_grammar.py.
-
-Defines the syntax tree of a formula. Every node has character offsets `start` and `end` (exclusive).
 """
 
 from __future__ import annotations

@@ -1,11 +1,8 @@
-"""Removes from a formula about `loc` the duty to reach brokers that a tolerated failure excuses.
+"""Defines what the CTL and LTL checkers read and return: a transition `System`, and the result of a specification.
 
-While ``hq`` is down, ``EF loc = hq & AG loc != cloud`` becomes ``AG loc != cloud``. A *goal* is what a next, eventually
-or until operator asks for. It is *lost* if only absent brokers could meet it. What a formula forbids stays forbidden.
-
-Defines the results of checking a specification.
-
-Defines the transition systems that the CTL and LTL checkers read.
+`without_lost_goals` prepares a formula about `loc` for a tolerated failure. While ``hq`` is down, ``EF loc = hq & AG
+loc != cloud`` becomes ``AG loc != cloud``. A *goal* is what a next, eventually or until operator asks for. It is *lost*
+if only absent brokers could meet it. What a formula forbids stays forbidden.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
-"""Derives the clients of the failover model, with their home brokers and failover targets.
+"""Maps the brokers, colours, topics and clients of a topology to the names that specifications and models use.
 
-Maps broker, colour and topic ids to the names used in specifications and models.
+`ends_of` derives the clients of the failover model, with their home brokers and failover targets.
 """
 
 from __future__ import annotations

@@ -1,3 +1,8 @@
+"""Defines what the CSV and Parquet readers of recovery tables share: the columns, name resolution and problem records.
+
+`why_no_parquet` says whether the optional pyarrow dependency is missing.
+"""
+
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence

@@ -1,11 +1,7 @@
-"""Detect whether the optional pyarrow dependency is available for Parquet files.
+"""Reads recovery tables from CSV, including files that a spreadsheet has saved.
 
-Read recovery tables from CSV, including files that a spreadsheet has saved.
-
-The reader accepts the same encodings as the YAML reader. It detects the delimiter and ignores the case of column
+The reader accepts UTF-8, and UTF-16 with a byte order mark. It detects the delimiter and ignores the case of column
 names. It skips empty rows, and title lines above the header.
-
-Provide name resolution, column checks and problem records for the CSV and Parquet readers.
 """
 
 from __future__ import annotations

@@ -1,6 +1,10 @@
-"""Replace most routes of a leaf with default routes, and expand them again.
+"""Shortens recovery tables: merges the next hops of all colours, and gives each leaf default routes.
 
-In a `RecoveryTable` of N brokers, a default route has the destination N. It applies unless an exact route does::
+`condense` reads the base and the deltas, and builds no table for each colour. For example, broker 1 reaches broker 4
+via 2, but via 3 in colour 5. That gives two rows: "to 4 via 2, except [5]" and "to 4 via 3, colours [5]".
+
+`table_with_defaults` replaces most routes of a leaf, and `expand_defaults` restores them. In a `RecoveryTable` of N
+brokers, a default route has the destination N. It applies unless an exact route does::
 
     - {to: "*", via: hub-1, except: [hub-1-down]}
     - {to: "*", via: hub-2, scenarios: [hub-1-down]}
@@ -8,11 +12,6 @@ In a `RecoveryTable` of N brokers, a default route has the destination N. It app
 
 Every reachable destination keeps its planned next hop. A message for an unreachable one takes the default route, and
 the next broker drops it. It cannot loop, because no path crosses a leaf.
-
-Merge the next hops of all colours into condensed recovery tables, without building a table for each colour.
-
-The input is the base and the deltas. For example, broker 1 reaches broker 4 via 2, but via 3 in colour 5. That gives
-two rows: "to 4 via 2, except [5]" and "to 4 via 3, colours [5]".
 """
 
 from __future__ import annotations

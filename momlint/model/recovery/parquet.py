@@ -1,9 +1,8 @@
-"""Read recovery tables from local Parquet files or from data that Spark has fetched.
+"""Reads recovery tables from local Parquet files, or from data that Spark has fetched.
 
-Read the row and value counts from a Parquet footer, before pyarrow opens the file.
-
-Some corrupt footers make pyarrow abort the process, because its `ColumnChunkMetaData` throws an uncaught exception. The
-footer is a structure in Thrift's compact protocol. This module decodes only the fields that it needs.
+Some corrupt footers make pyarrow abort the process, because its `ColumnChunkMetaData` throws an uncaught exception. So
+`group_sizes` first reads the row and value counts itself. The footer is a structure in Thrift's compact protocol, of
+which it decodes only the fields that it needs.
 """
 
 from __future__ import annotations

@@ -1,9 +1,7 @@
-"""Add the rows of ``recovery: {file: …}`` to a loaded topology.
+"""Reads the file of ``recovery: {file: …}``, and adds its rows to a loaded topology, with their positions and problems.
 
-Read recovery tables from CSV and Parquet, with the position of each row and any problems.
-
-The columns are ``broker``, ``to``, ``via``, ``colours`` and optionally ``except``, in any order. Files are read in
-batches and each colour set is compacted at once, so a file does not have to fit into memory.
+The file is CSV or Parquet. Its columns are ``broker``, ``to``, ``via``, ``colours`` and optionally ``except``, in any
+order. It is read in batches and each colour set is compacted at once, so a file does not have to fit into memory.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Keeps the results of ``momlint check`` between runs.
 
-Start with `results`. It reuses the result of a whole run if its `evidence` still holds. Otherwise `table` and `units`
-reuse the results of single steps and deployments. `store` reads and writes the cache folder.
+Start with `results`. It reuses the result of a whole run if its `evidence` still holds, and otherwise those of single
+deployments and `steps`. `snapshots` converts what the readers return, and `store` reads and writes the cache folder.
 
 After an edit, momlint parses the Compose files and manifests again, and runs Helm and Kustomize again. It reuses
 unchanged scripts and AWS templates.

@@ -1,3 +1,12 @@
+"""Decides whether the stored result of a whole run is still valid.
+
+A `Recording` lists the files, folders and file system queries that a run has consulted. `evidence_of` converts it to
+plain data for the cache, and `is_current` compares that data with the file system in a later run. A file's *stamp* is
+its inode, size and modification times.
+
+`searches_of` also keeps the files that the run's searches have ruled out, so that the next run need not open them.
+"""
+
 from __future__ import annotations
 
 import os

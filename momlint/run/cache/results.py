@@ -1,6 +1,7 @@
-"""Looks up and stores the results of one run.
+"""Looks up and stores the result of a whole run, and that of each deployment and topology file.
 
-Stores the result of each deployment and topology file, without the text of its files.
+`RunCache` answers a run whose files are all unchanged. After an edit, `UnitCache` still answers for the units that do
+not read the edited file. It stores no text of their files.
 """
 
 from __future__ import annotations

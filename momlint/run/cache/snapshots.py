@@ -1,8 +1,8 @@
-"""Converts what a reader returns to plain data and back.
+"""Converts what a reader returns to plain data and back, without any of the user's text.
 
 A *snapshot* is a list of nodes, and its last node is the whole value. A node is a label, followed by the numbers of
-the nodes that it contains. An object that occurs twice has one node. Strings become `momlint.run.cache.store`, and
-the objects that the reader has received stay the same objects.
+the nodes that it contains. An object that occurs twice has one node, and the objects that the reader has received stay
+the same objects. `QuotedSources` writes each string as positions in the texts that it was made from.
 """
 
 from __future__ import annotations

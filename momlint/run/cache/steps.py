@@ -1,33 +1,15 @@
-"""Keeps the files that the searches of a run have ruled out, so that the next run need not open them.
+"""Keeps the results of single steps of a run, each with the file system queries that it depends on.
 
-Keeps the results of the steps of a run, each with the answers that it depends on.
+A *query* is a tuple of a name and its arguments, such as ``("content", "hub.conf")``. `StepTable` stores a step as the
+JSON text of ``[facts, result]``, where each fact is a query followed by its answer. It reuses the result only if
+`Answers` still gives the same answers. Each query runs once in a run.
 
-The *record* of a cached step is the JSON text of ``[facts, result]``. Each fact is a file system query followed by its
-answer (see `momlint.run.cache.steps`).
-
-Stores the results of slow evaluations, such as that of a shell script.
-
-An evaluation is a function with its arguments already bound. Its key is the fingerprint of those arguments. A separate
-record names each slow evaluation, so the quick ones need no fingerprint.
-
-Two side effects are stored with the result, and repeated when it is reused:
+`reused` stores a slow *evaluation*, such as that of a shell script. An evaluation is a function with its arguments
+already bound, and its key is their fingerprint. A separate record names each slow evaluation, so the quick ones need no
+fingerprint. Two side effects are stored with the result, and repeated when it is reused:
 
 - Its *marks* say where it found a credential in the source, so that excerpts mask it.
-- Its *queries* say what it read, such as a file's content, so that the cache notices a change.
-
-The cache must hold none of the user's text. `QuotedSources` therefore stores a string as positions in that text.
-
-Repeats the queries that a cached step depends on, to find out whether its result still holds.
-
-A *query* is a tuple of a name and its arguments, such as ``("content", "hub.conf")``. The cache stores the answer to
-each query with the step's result, and reuses the result only if all answers are still the same. Each query runs once in
-a run.
-
-Decides whether the stored result of a whole run is still valid.
-
-A `Recording` lists the files, folders and file system queries that a run has consulted. `evidence_of` converts it to
-plain data for the cache, and `is_current` compares that data with the file system in a later run. A file's *stamp* is
-its inode, size and modification times.
+- Its *queries* say what it read, so that the cache notices a change.
 """
 
 from __future__ import annotations

@@ -1,11 +1,7 @@
-"""Writes a string as positions in the texts that it was made from, so that the cache holds none of their content.
-
-Converts results to JSON and back.
+"""Converts results to JSON and back, and stores them in the cache folder, with one file for each key.
 
 A collection or record becomes a list whose first item names its class, such as ``["tuple", 1, 2]``. An entry can name
-only the record classes of the modules in `_MODULES`.
-
-Stores JSON values in a folder, one file for each key. No error in the folder ever fails a run.
+only the record classes of the modules in `_MODULES`. No error in the folder ever fails a run.
 """
 
 from __future__ import annotations

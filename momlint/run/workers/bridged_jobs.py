@@ -1,9 +1,8 @@
-"""Define the job that checks the slices of a topology with large tables (see `momlint.lint.classes`).
-
-Define the jobs that divide the work on one bridged topology.
+"""Defines the jobs that divide the check of one bridged topology among workers.
 
 They search topic classes, check requirements, follow the declared publications, and check failures. Where `undecided`
-returns None, the driver repeats that work unit itself.
+returns None, the driver repeats that work unit itself. `CheckSlices` checks the slices of a topology with large tables
+(see `momlint.checking.large_tables`).
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""Check many files, or one large file, with a runner.
+"""Checks many files, or one large file, with a runner.
 
 Most units go to the workers whole. One that dominates the run has its expensive queries divided among them (see
-`divided`). Large recovery tables are checked in blocks beforehand (see `tables`).
+`divided`). Large recovery tables are checked in blocks beforehand (see `recovery_jobs`).
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
-"""Choose a runner from the options and the expected amount of work.
+"""Chooses a runner from the options and the expected amount of work: this process, a pool or Spark.
 
-Estimate the time needed to check files from their size and, for a few small files, their content.
-
-Start a job in a process pool, and move it to Spark if its measured speed shows that Spark is worthwhile.
+`expected_seconds` estimates the work from the size of the files and, for a few small ones, their content. `Measured`
+starts a job in a pool, and moves it to Spark if its measured speed shows that Spark is worthwhile.
 """
 
 from __future__ import annotations

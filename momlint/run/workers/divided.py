@@ -1,16 +1,13 @@
-"""Divide the check of one topology or deployment among workers.
+"""Divides the check of one large topology or deployment among workers. Start with `check_divided`.
 
 The driver builds the network and runs the check. It does so in a supervised child process, which has the time and
 memory limits of a work unit. Each expensive query becomes a `QueryStage`: the child passes it to its parent, and the
 parent runs it on the pool or on Spark. A stage holds all its data, so any task may be lost, repeated or run twice.
 The rows of large tables are too many for that, and pass between the workers in a `ShuffleJob`.
 
-Distribute the queries about a small topology too, because ``--runner spark`` asks for shards.
-
-Distribute the expensive queries about one large topology over a runner.
-
 Each method of `Parts` estimates the CPU time of its query, divides the query into the work units of a job, runs the job
-and merges the results. The jobs are in `parts`, `cuts`, `budgets`, `destinations`, `tables`, `topics` and `slices`.
+and merges the results. The jobs are in `routed_jobs`, `bridged_jobs` and `recovery_jobs`. `EagerParts` also divides the
+queries about a small topology, because ``--runner spark`` asks for shards.
 """
 
 from __future__ import annotations

@@ -1,10 +1,9 @@
-"""Define the jobs that check files, with one file or deployment per work unit.
+"""Defines the jobs that read or check whole files, with one file or deployment per work unit.
 
-Read standalone broker files on the workers.
+`ReadFiles` reads standalone broker files. It returns a `BrokerOutline` for each, with only what the driver needs to
+group files into deployments. `CheckFiles` then checks those.
 
-A worker returns a `BrokerOutline` for each file. It holds only what the driver needs to group files into deployments.
-
-Collect the text of topology files, with their includes, rows and messages, for workers on other machines.
+For workers on other machines, `sources_of` collects the text of topology files, with their includes, rows and messages.
 """
 
 from __future__ import annotations

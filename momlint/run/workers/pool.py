@@ -1,24 +1,18 @@
-"""Run shards in a local pool of supervised child processes.
+"""Runs work units on this machine: in a pool of supervised child processes, or one at a time in this process.
 
-Run work units one at a time in this process, without time or memory limits.
+`Processes` is the pool, and `Serial` the runner without time or memory limits.
 
-Run work units in a child process with a deadline and a memory cap.
+A `ChildSupervisor` gives its child a deadline and a memory cap. A unit that hangs, crashes or runs out of memory
+becomes a `UnitFault`, and a new child runs the remaining units. Children are slow to start, so they are reused across
+shards. A unit that crashes in a reused child is retried once in a new one, because an earlier unit may be the cause.
 
-A unit that hangs, crashes or runs out of memory becomes a `UnitFault`, and a new child runs the remaining units.
-Children are slow to start, so they are reused across shards. A unit that crashes in a reused child is retried once in a
-new child, because an earlier unit may have caused the crash.
-
-Run work units in the child process of a `ChildSupervisor`, which isolates hangs and crashes.
-
-The child exchanges frames on standard input and output. It first sends ``("ready",)``, then accepts:
+The child runs `main`, and exchanges frames on standard input and output. It first sends ``("ready",)``, then accepts:
 
 - ``("work", work, snapshot)``: stored without a reply.
 - ``("run", units)``: answered by one ``("done", result)`` per unit and then ``("end",)``. ``("memory",)`` or
   ``("failed", text)`` ends the replies early.
 
 A unit may send ``("ask", request)``, and then waits for the supervisor's reply. That restarts its deadline.
-
-Pass pickled values between a supervisor and its child process over a pipe.
 
 A frame holds the pickle length, the buffer count and each buffer length as eight-byte integers, then the pickle and the
 buffers. Arrays use out-of-band buffers to avoid copies, because they can reach hundreds of megabytes.

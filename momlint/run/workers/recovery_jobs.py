@@ -1,13 +1,12 @@
-"""Plan recovery tables in parallel. Each worker computes and writes one block of destinations.
+"""Defines the jobs that plan and check large recovery tables in blocks, so that no process holds the complete tables.
 
-A block covers all colours, so its routes need no merging. No process holds the complete tables.
+`plan_into` lets each worker compute and write one block of destinations. A block covers all colours, so its routes need
+no merging.
 
-Check large recovery tables in blocks, so that the driver reads none of their routes.
-
-`ListTables` finds the row groups of Parquet tables. `CheckBlocks` checks a block of destinations and colours per unit.
-The driver merges the reports into an `Excerpt`, and a last task writes the findings from it.
-
-A divided check reads any other table itself, and sends its arrays with `CheckRoutes`.
+`check_tables` checks Parquet tables, and the driver reads none of their routes. `ListTables` finds the row groups, and
+`CheckBlocks` checks one block of destinations and colours per work unit. The driver merges the reports into an
+`Excerpt`, and a last task writes the findings from it. A divided check reads any other table itself, and sends its
+arrays with `CheckRoutes`.
 """
 
 from __future__ import annotations

@@ -1,15 +1,11 @@
-"""Define the jobs that check latency and hop budgets, in blocks of routes, topics and destinations.
+"""Defines the jobs that divide the queries about one routed topology, and merges their results.
 
-Each unit calls the function that a single process calls for all blocks together.
+The jobs compute and check next hops, measure latency and hop budgets, and prove routes in combined failures. A query is
+divided by destination, and also by colour if one destination exceeds a shard. Budgets are also divided by route and
+topic, and the search for single points of failure by element.
 
-Define the job that proves the routes of the topics in combined failures.
-
-Define the job that computes and checks the next hops of a routed topology, in blocks of destinations.
-
-Define the jobs that divide the queries about one routed topology, and merge their results.
-
-A query is divided by destination, and also by colour if one destination exceeds a shard. The search for single points
-of failure is divided by element. The merged result is the union of the results of all work units.
+Each work unit calls the function that a single process calls for all blocks together. The merged result is the union
+of their results.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""Run shards as Spark tasks and collect their results as Arrow columns.
+"""Runs shards as Spark tasks, and collects their results as Arrow columns.
 
 A stage is one ``mapInArrow`` over the numbers of its shards, on classic Spark and on Spark Connect alike. The stages
-that pass data to each other are in `spark_shuffles`.
+that pass data to each other are in `spark_dataframes`.
 """
 
 from __future__ import annotations

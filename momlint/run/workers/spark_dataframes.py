@@ -1,9 +1,8 @@
-"""Build the DataFrames of a `ShuffleJob`, on classic Spark and on Spark Connect alike.
+"""Builds the DataFrames of a `ShuffleJob`, on classic Spark and on Spark Connect alike.
 
-A DataFrame has a row for each `Record`. A stage is a ``repartition`` by key and a ``mapInArrow``. If Spark loses a
-partition of a cached DataFrame, it computes it again from the tables.
-
-Read Parquet tables and the caller's DataFrames with Spark's own readers, on classic Spark and on Spark Connect.
+`SparkTables` reads Parquet tables and the caller's DataFrames with Spark's own readers. In `ShuffleFrames`, a DataFrame
+has a row for each `Record`, and a stage is a ``repartition`` by key and a ``mapInArrow``. If Spark loses a partition of
+a cached DataFrame, it computes it again from the tables.
 """
 
 from __future__ import annotations

@@ -1,25 +1,10 @@
-"""Pack momlint into an archive that every Spark worker unpacks.
+"""Sends momlint to Spark's executors, and runs shards there under a `ChildSupervisor`.
 
-The archive omits dependencies, which contain compiled code. Install them on the workers or send them with
-``spark.archives`` (see docs/guides/check-large-inputs.md).
+`packed_momlint` builds the archive that every worker unpacks. It omits the dependencies, which contain compiled code.
+Install them on the workers or send them with ``spark.archives`` (see docs/guides/check-large-inputs.md).
 
-Run shards on a Spark worker, under a `ChildSupervisor`.
-
-Spark reuses the worker's Python process across tasks, also for later checks on the same session. Each check gets its
-own supervisor, so that it sees nothing that an earlier one has cached.
-
-Define jobs whose data stays on Spark's executors.
-
-A `Work` carries all its data from the driver. A `ShuffleJob` instead is a chain of stages that pass keyed records to
-each other. A stage runs once for each key, which is usually the number of a partition. It gets the records with that
-key, emits records for the next stage, and sends the driver only a small answer.
-
-For example, `GroupByStem` gives the rows of `orders` and `dc01.orders` the same key, so `Classify` gets them together:
-
-    tables --(read)--> blocks of rows --(group by stem)--> partitions --(cut)--> slices --(check)--> answers
-
-A stage must emit the same records whenever it runs, because Spark repeats it if an executor is lost. `spark_shuffles`
-builds the DataFrames of a job.
+`serve` runs the shards of one task. Spark reuses the worker's Python process across tasks, also for later checks on the
+same session. Each check gets its own supervisor, so that it sees nothing that an earlier one has cached.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""Check a topology with large tables while the rows stay on Spark's executors.
+"""Checks a topology with large tables while the rows stay on Spark's executors. Start with `SpreadCatalogue`.
 
-A *stem* is a topic without the prefixes that links add or strip, such as ``orders`` for ``dc01.orders``. A *slice* is
-the topology file with the rows of only some stems. The *anchors* are the stems that every slice has.
+A *stem* is a topic without the prefixes that links add or strip, such as ``orders`` for ``dc01.orders``. A *unit* here
+is the rows of one stem, and a *slice* is the topology file with only some units. The *anchors* are in every slice.
 
 | Stage | Shards by | The driver gets |
 |---|---|---|
@@ -12,17 +12,10 @@ the topology file with the rows of only some stems. The *anchors* are the stems 
 | `CheckSlice` | Class of topics | The result of each slice, with its sound topics folded |
 | `Ask` | Stem | The stems of some classes, or the rows that a report shows |
 
-Define the stages that follow `table_reading` for large tables on Spark. `spread_catalogue` puts them together.
-
-Each stage calls the same code as one process does, and adds no rule about rows. `momlint.lint.classes` explains stems,
-classes, anchors and slices. As in that package, a unit here is the rows of one stem.
-
-Define the first stage for large tables on Spark, which turns their rows into blocks.
+Each stage calls the same code as one process does (`momlint.checking.large_tables`), and adds no rule about rows.
 
 One task reads a whole CSV file, with momlint's reader. Spark's own reader divides a Parquet table or a DataFrame into
-splits. The task of a split gets only the used columns. It passes them to this stage in *chunks* of about 250,000 rows.
-
-Give an executor a CSV file, and let the driver test that it has read the right files.
+splits. The task of a split gets only the used columns, and passes them on in *chunks* of about 250,000 rows.
 
 An executor reads a path itself, with the permissions of the check. Its machine may have another file at that path, such
 as an older checkout, so both sides compute a digest. Spark reads a URL, because only Spark has its credentials.

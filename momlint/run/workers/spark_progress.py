@@ -1,8 +1,7 @@
-"""Count the cores of a Spark session, and count or cancel momlint's tasks without touching its other jobs.
+"""Follows and describes the work that Spark does: each stage, its progress, and at the end the shards and the workers.
 
-The DataFrame API has no such calls, so classic Spark and Spark Connect each have a class here.
-
-Describe the work that Spark does: each stage, its progress, and at the end the shards and the workers.
+That needs calls to count the cores of a session, and to count or cancel momlint's tasks without touching other jobs.
+The DataFrame API has none, so classic Spark and Spark Connect each have a class here.
 """
 
 from __future__ import annotations

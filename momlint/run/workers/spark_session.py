@@ -1,14 +1,11 @@
-"""Use the Spark that the user already has: an open session, a submitted application or a Spark Connect server.
+"""Provides the Spark session of a run, and explains start-up errors. Start with `session_for`.
 
-Start and stop a Spark session, and explain start-up errors.
+It prefers the Spark that the user already has: an open session, a submitted application or a Spark Connect server.
+Otherwise `SparkDriver` starts a session, and stops it afterwards. Java prints warnings before logging can be
+configured, so its output goes to a temporary log that is shown only on failure.
 
-Java prints warnings before logging can be configured. Its output therefore goes to a temporary log that is shown only
-on failure.
-
-Manage the temporary folders of Spark sessions, and remove those of killed sessions.
-
-A session holds a lock in its folder while its process lives. A process id would be unreliable, because containers can
-share the temporary directory.
+A session holds a lock in its temporary folder while its process lives, and `sweep` removes the folders of killed
+sessions. A process id would be unreliable, because containers can share the temporary directory.
 """
 
 from __future__ import annotations

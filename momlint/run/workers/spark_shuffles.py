@@ -1,3 +1,17 @@
+"""Defines the jobs whose data stays on Spark's executors. This module needs neither pyspark nor pyarrow.
+
+A `Work` carries all its data from the driver. A `ShuffleJob` instead is a chain of stages that pass keyed records to
+each other. A stage runs once for each key, which is usually the number of a partition. It gets the records with that
+key, emits records for the next stage, and sends the driver only a small answer.
+
+For example, `GroupByStem` gives the rows of `orders` and `dc01.orders` the same key, so `Classify` gets them together:
+
+    tables --(read)--> blocks of rows --(group by stem)--> partitions --(cut)--> slices --(check)--> answers
+
+A stage must emit the same records whenever it runs, because Spark repeats it if an executor is lost. `spark_dataframes`
+builds the DataFrames of a job.
+"""
+
 from __future__ import annotations
 
 import pickle

@@ -1,10 +1,10 @@
-"""Define parallel jobs and the interface of their runners.
+"""Defines parallel jobs and the interface of their runners.
 
 A `Work` is a job of independent work units. To check 100 files, for example, `CheckFiles` has the work units 0 to 99.
-A runner groups them into shards, and runs each shard as one task. A worker receives the job once, and after that only
-the numbers of its work units. In this package, ``unit: int`` is such a number, and a `Unit` is an input to check.
+`make_shards` groups them into shards of similar duration, to balance the load with little scheduling overhead. A runner
+runs each shard as one task. A worker receives the job once, and after that only the numbers of its work units.
 
-Group work units into shards of similar duration, to balance the load with little scheduling overhead.
+In this package, ``unit: int`` is such a number, and a `Unit` is an input to check.
 """
 
 from __future__ import annotations

@@ -1,16 +1,14 @@
-"""Pairs each edited file of the work tree with its version in the base, also if the change renames it.
+"""Pairs each edited file with its version in the base, and divides their difference into small hunks.
 
-Divides the difference between two versions of a file into small hunks, each of which can be undone alone.
+`ChangedTexts` holds the pairs. It follows the files and folders that a change moves. As in Git, a moved file keeps at
+least half of its content.
 
-Git joins all adjacent edits. Here, each old line is paired with the new line that resembles it:
+Each hunk of `hunks_of` can be undone alone. Git joins all adjacent edits, but here each old line is paired with the new
+line that resembles it:
 
     - address hub:1883        one hunk
     + address hbu:1883
     + keepalive_interval 30   another hunk
-
-Compares the lines of two versions of a file.
-
-Finds the files and folders that a change moves. As in Git, a moved file keeps at least half of its content.
 """
 
 from __future__ import annotations

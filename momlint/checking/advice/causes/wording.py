@@ -1,10 +1,16 @@
-"""Words the root cause that some proposals have shown.
+"""Builds the root cause that the report shows for a group of findings: its lines, their labels and its advice.
 
-Groups the findings that no proposal removes, and shows the entries that they depend on. It accuses no line.
+If a trial edit has removed the findings, `cause_from` shows the edited line and advises that edit. It calls the line
+the cause only if no other edit works as well.
 
-Findings belong together if they cut off the same brokers, or brokers of the same entry. Their suspects are the entries
-of the links that cross the cut. The suspect of an exceeded latency budget is the slowest link of its path. A shadowed
-filter that several links have joins the loss of its topic.
+If no edit works, `add_suspects` groups the findings and shows their *suspects*: the entries that they depend on. It
+accuses none of them.
+
+| Findings | Suspects |
+|---|---|
+| They cut off the same brokers, or brokers of the same entry | The links that cross the cut |
+| A latency budget is exceeded | The slowest link of its path |
+| A topic is lost at several links that have the same shadowed filter | That filter |
 """
 
 from __future__ import annotations

@@ -1,14 +1,18 @@
-"""Relaxes the ``transit`` of the brokers in the samples, and the loop prevention of all.
+"""Proposes edits to the brokers of a topology file, and to the selectors that name them.
 
-Relaxes the entry of ``brokers`` that declares the members of a cluster, if a store of the cluster stops.
+| Function | Finding | Proposal |
+|---|---|---|
+| `broker_edits` | A message stops or loops at a broker | Another ``transit`` or ``guard`` |
+| `placement_edits` | A store of a cluster stops | A ``rack``, or a further member |
+| `selector_edits` | A message is lost, or gets too far | A wider or narrower selector, such as ``"hub-*"`` |
+| `standby_edits` | A target of ``takeover`` lacks the earlier messages | A broker that gets them |
+
+For example, every topic of this cluster has a finding for the loss of a zone. A ``rack`` and a third value of ``z``
+remove them all:
 
     "east-{z}{n}": {for_each: {z: [a, b], n: 1..2}, cluster: east, zone: "{z}"}
 
-Every topic of ``east`` has a finding for the loss of a zone. A ``rack`` and a third value of ``z`` remove them all.
-
-Relaxes the selectors at the ends of links, in ``alternatives`` and in ``takeover``.
-
-Relaxes a target of ``takeover`` that lacks the earlier messages, towards the brokers that get them.
+A *sample* is one of the few findings from which the search starts (see `Symptoms`).
 """
 
 from __future__ import annotations

@@ -1,8 +1,13 @@
-"""Corrects the words that resemble another word of the files.
+"""Proposes edits to the topic filters of a topology file, and to its misspelt words.
 
-Relaxes ``routing.syntax``, and the filters that are written in the syntax of another product.
+| Function | Proposal | Example |
+|---|---|---|
+| `spelling_edits` | A similar word of the same files | ``private/#`` for ``privte/#`` |
+| `syntax_edits` | Another ``routing.syntax``, or a filter in the right one | ``sales/#`` for ``sales.>`` |
+| `filter_edits` | A wider filter or another prefix, for a lost message | ``sales/#`` for ``sales/eu/#`` |
+| `filter_edits` | A narrower filter, for a loop, a duplicate or a leak | ``sales/#`` for ``#`` |
 
-Relaxes the filters and prefixes of the nearest links, towards the topics that the file requires.
+The topics that the file requires suggest the new filters. Only the links nearest to the findings get such edits.
 """
 
 from __future__ import annotations

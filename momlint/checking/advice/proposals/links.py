@@ -1,15 +1,17 @@
-"""Relaxes the cells that name the other end of a link, in the rows of the brokers in the samples.
+"""Proposes edits to the links of a topology file that are nearest to some findings.
 
-Adds links across a cut of several failures in a routed topology.
+| Function | Proposal |
+|---|---|
+| `link_edits` | Another direction, kind or hop limit, a standby, or a key that similar links have |
+| `cell_edits` | Another broker in a cell of a table that names the other end of a link |
+| `further_links` | New links across a cut of several failures, in a routed topology |
+| `deduplication_edits` | ``deduplicated`` for the rest of a mesh, because one entry alone may not be enough |
+| `number_edits` | A latency or a cost with fewer digits, on or beside a path that exceeds a budget |
 
-One failed element shows the author where a link is missing. With several, a new link may only move the cut, so it is
-worth a trial.
+For example, if a message cannot get from ``shop`` to ``hub``, ``{from: hub, to: shop}`` may have its ends swapped.
 
-Relaxes the direction, the standbys, the hop limit and the other keys of the nearest links.
-
-Completes a mesh in which only some links have ``deduplicated``. One entry alone may not be enough.
-
-Relaxes the latencies and costs on the paths that exceed a budget, and beside them.
+A single failure gets no further link, because it already shows the author where one is missing. With several failures,
+a new link may only move the cut, so it is worth a trial.
 """
 
 from __future__ import annotations
@@ -70,6 +72,33 @@ _MAX_NUMBERS: Final = 4
 #: A number is unlike the others if it has this multiple of the largest, and like them up to the second multiple.
 _FAR_ABOVE, _NEAR = 3, 2
 _IS_WRONG: Final = "the number is a mistake"
+
+
+def link_edits(symptoms: Symptoms) -> Iterator[Proposal]:
+    """Yield the edits of each near entry of ``links``."""
+    estate, faults = symptoms.estate, symptoms.faults
+    for rating, entry in symptoms.near_links:
+        rated = Rated(estate.files, entry, rating)
+        if not ends_of(entry):
+            continue
+        yield from _directions(rated, symptoms)
+        yield from _keys_of_similar_entries(rated, symptoms)
+        yield from _other_kinds(rated, symptoms)
+        if estate.is_bridged:
+            yield from _hop_limits(rated, symptoms)
+        if estate.is_bridged and Fault.LOSS in faults:
+            yield from _standbys(rated, symptoms)
+            yield from _default_hop_limit(rated, symptoms)
+        if estate.is_bridged and Fault.EXCESS in faults:
+            yield from _route_between_hubs(rated, symptoms)
+            yield from _leaking_link(rated, symptoms)
+            if estate.topology.may_lose_brokers:
+                yield from _as_standbys(rated, symptoms)
+            is_usual = entry.value("deduplicated") or any(link.deduplicated for link in estate.topology.links)
+            tier = Tier.CONCESSION if is_usual else Tier.GUESS
+            tier = tier.unless_odd(_is_usual(entry, symptoms, "deduplicated", "true"))
+            if is_usual or estate.topology.tolerate is not None:
+                yield from rated.setting(tier, entry.node, "deduplicated", "true", DEDUPLICATES)
 
 
 def cell_edits(symptoms: Symptoms) -> Iterator[Proposal]:
@@ -172,33 +201,6 @@ def ends_of(entry: WrittenNode) -> list[Node]:
     ends = between.items if isinstance(between, SequenceNode) else [entry.value("from"), entry.value("to")]
     known = [end for end in ends if end is not None]
     return known if len(known) == 2 else []
-
-
-def link_edits(symptoms: Symptoms) -> Iterator[Proposal]:
-    """Yield the edits of each near entry of ``links``."""
-    estate, faults = symptoms.estate, symptoms.faults
-    for rating, entry in symptoms.near_links:
-        rated = Rated(estate.files, entry, rating)
-        if not ends_of(entry):
-            continue
-        yield from _directions(rated, symptoms)
-        yield from _keys_of_similar_entries(rated, symptoms)
-        yield from _other_kinds(rated, symptoms)
-        if estate.is_bridged:
-            yield from _hop_limits(rated, symptoms)
-        if estate.is_bridged and Fault.LOSS in faults:
-            yield from _standbys(rated, symptoms)
-            yield from _default_hop_limit(rated, symptoms)
-        if estate.is_bridged and Fault.EXCESS in faults:
-            yield from _route_between_hubs(rated, symptoms)
-            yield from _leaking_link(rated, symptoms)
-            if estate.topology.may_lose_brokers:
-                yield from _as_standbys(rated, symptoms)
-            is_usual = entry.value("deduplicated") or any(link.deduplicated for link in estate.topology.links)
-            tier = Tier.CONCESSION if is_usual else Tier.GUESS
-            tier = tier.unless_odd(_is_usual(entry, symptoms, "deduplicated", "true"))
-            if is_usual or estate.topology.tolerate is not None:
-                yield from rated.setting(tier, entry.node, "deduplicated", "true", DEDUPLICATES)
 
 
 def _is_usual(entry: WrittenNode, symptoms: Symptoms, key: str, value: str | None) -> bool:

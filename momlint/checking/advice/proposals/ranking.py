@@ -1,4 +1,7 @@
-"""Collects the proposals of all kinds, the most likely first."""
+"""Collects the proposed edits of brokers, links and filters, and sorts them so that the most likely is tried first.
+
+For example, the correction of ``privte/#`` to ``private/#`` comes before the removal of a link. `Tier` sets that order.
+"""
 
 from __future__ import annotations
 

@@ -1,9 +1,10 @@
-"""Defines a proposal, and builds the common kinds.
+"""Defines a `Proposal`: a small edit of a topology file that may remove some findings. Its `Tier` is its likelihood.
 
-Splits a selector into the parts in which the names of sibling brokers differ.
+`Rated` builds the common proposals for one entry.
 
-If ``brokers`` has the entry ``"hub-{r}-{i}"``, then ``hub-eu-west-*`` has the slots ``eu-west`` and ``*``. Without such
-an entry, each word of the selector is a slot.
+`Slots` helps to edit a selector. It splits it into the parts in which the names of sibling brokers differ. If
+``brokers`` has the entry ``"hub-{r}-{i}"``, then ``hub-eu-west-*`` has the slots ``eu-west`` and ``*``. Without such an
+entry, each word of the selector is a slot.
 """
 
 from __future__ import annotations
