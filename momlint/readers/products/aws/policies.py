@@ -1,6 +1,6 @@
 """Evaluates IAM policy statements for one request. What it does not model gives an unknown verdict (None).
 
-`decide` is the entry point, and `holds` evaluates the ``Condition`` element of one statement. There, `_key` describes
+`decide` is the entry point, and `condition_holds` evaluates the ``Condition`` element of one statement. There, `_key` describes
 the value that a request has for a condition key such as ``aws:SourceArn``, and `_condition` applies the operator to it.
 
 `managed_statement` knows the common AWS managed policies of senders' roles by name.
@@ -168,7 +168,7 @@ def _applies(statement: Mapping[str, Any], request: IamRequest) -> Verdict:
     is_resource = partial(any_string, lambda arn: arn_matches(arn, request.resource))
     resource = element("Resource", is_resource, None if request.resource else True)
     principal = element("Principal", partial(_is_principal, request), None if request.principal else True)
-    return all_of((action, resource, principal, holds(statement.get("Condition", {}), request)))
+    return all_of((action, resource, principal, condition_holds(statement.get("Condition", {}), request)))
 
 
 def _is_principal(request: IamRequest, stated: Any) -> Verdict:
@@ -241,7 +241,7 @@ def any_string(test: Callable[[str], Verdict], stated: Any) -> Verdict:
     return any_of(None if isinstance(item, list | Mapping) else test(str(item)) for item in items)
 
 
-def holds(conditions: Any, request: IamRequest) -> Verdict:
+def condition_holds(conditions: Any, request: IamRequest) -> Verdict:
     """Return whether a request meets all the conditions of a statement."""
     if not isinstance(conditions, Mapping) or not all(isinstance(keys, Mapping) for keys in conditions.values()):
         return None

@@ -13,7 +13,7 @@ from momlint.model.network.network import Network
 from momlint.model.network.rights import ClientRights, Grant
 from momlint.readers.products.kafka.access.users import KafkaPrincipals
 from momlint.readers.products.kafka.membership import is_server
-from momlint.readers.products.kafka.mirrors.flows import acl_overlap, covers, glob_of
+from momlint.readers.products.kafka.mirrors.flows import acl_overlap, glob_covers, glob_of
 from momlint.readers.products.kafka.model.acls import READ, WILDCARD, WRITE, common_name, grants_of
 from momlint.readers.products.kafka.model.servers import KafkaServer, setting_at
 
@@ -23,7 +23,7 @@ class _Globs:
 
     @staticmethod
     def covers(acl: str, filter_: str) -> bool:
-        return covers(acl, filter_)
+        return glob_covers(acl, filter_)
 
     @staticmethod
     def intersection(acl: str, filter_: str) -> str | None:

@@ -77,11 +77,11 @@ def _attachment(
     request: AttachmentRequest, brokers: Sequence[Broker], names: Mapping[NodeId, str]
 ) -> Attachment | Unattached:
     """Attach a client to the cluster that has its bootstrap server."""
-    from momlint.readers.products.kafka.mirrors.flows import canonical
+    from momlint.readers.products.kafka.mirrors.flows import canonical_address
 
     if request.protocol != "kafka" or request.address is None:
         return Unattached(phrase("cluster-refuses-protocol", protocol=request.protocol))
-    server = canonical(f"{request.address.host}:{request.address.port}", "")
+    server = canonical_address(f"{request.address.host}:{request.address.port}", "")
     by_name = {
         names[NodeId(broker.id, node.key)]: NodeId(broker.id, node.key)
         for broker in brokers

@@ -140,10 +140,10 @@ class _Validator:
         if (id(value), types) in self.checked or (isinstance(value, ConfigScalar) and unknown_names(value.text)):
             return
         self.checked.add((id(value), types))
-        kind = next((value_type.name for value_type in types if fits(value, value_type)), None)
+        kind = next((value_type.name for value_type in types if fits_type(value, value_type)), None)
         if kind is None:
             clause = f"; {assumed(self.version)}" if types[0].name == "name" else ""
-            self.refuse(value.at, phrase("invalid-value", key=key), f"write {expected(types)}{clause}")
+            self.refuse(value.at, phrase("invalid-value", key=key), f"write {expected_type(types)}{clause}")
         elif isinstance(value, Items):
             item_types = types_named(kind[1:-1])
             for item in value.values:
@@ -240,7 +240,7 @@ def keys_in(section: str) -> list[str]:
     return [name.partition(".")[2] for name in catalogue_of("nats").names() if name.startswith(f"{section}.")]
 
 
-def fits(value: Value, value_type: ValueType) -> bool:
+def fits_type(value: Value, value_type: ValueType) -> bool:
     """Return whether a value has a type. The content of a map or a list is not checked."""
     name = value_type.name
     if isinstance(value, Items):
@@ -255,7 +255,7 @@ def fits(value: Value, value_type: ValueType) -> bool:
     return name != "prefix" or not is_wild(value.text)
 
 
-def expected(types: Iterable[ValueType]) -> str:
+def expected_type(types: Iterable[ValueType]) -> str:
     """Describe the valid values, to follow the word "write"."""
     described = []
     for value_type in types:

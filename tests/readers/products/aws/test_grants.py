@@ -3,7 +3,7 @@
 import pytest
 
 from momlint.readers.products.aws.model import AwsService, Entity
-from momlint.readers.products.aws.policies import IamRequest, holds
+from momlint.readers.products.aws.policies import IamRequest, condition_holds
 from tests.readers.products.aws.deployments import Deployment
 from tests.support.repositories import check, codes, write
 
@@ -99,4 +99,4 @@ BY_ROLE = IamRequest(ROLE, "kms:Decrypt", "", ACCOUNT, role=ROLE, encrypted=QUEU
 )
 def test_a_condition_key(operator, key, value, of_service, of_role):
     conditions = {operator: {key: value}}
-    assert (holds(conditions, BY_SERVICE), holds(conditions, BY_ROLE)) == (of_service, of_role)
+    assert (condition_holds(conditions, BY_SERVICE), condition_holds(conditions, BY_ROLE)) == (of_service, of_role)

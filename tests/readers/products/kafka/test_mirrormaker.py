@@ -12,7 +12,7 @@ import pytest
 from momlint.base.regex.syntax import Malformed, Unsupported, parse
 from momlint.checking import Options
 from momlint.readers.products.builder import BrokerBuilder
-from momlint.readers.products.kafka.mirrors.flows import covers, globs_of
+from momlint.readers.products.kafka.mirrors.flows import glob_covers, globs_of
 from momlint.readers.products.properties_syntax import read_properties
 from momlint.source.decoding import Text
 from tests.readers.products.judging import copies, net_of_files
@@ -68,8 +68,8 @@ def test_wildcards_for_regular_expressions(expression: str, expected: list[str] 
 @pytest.mark.parametrize("expression", ["a.*|a.*.*", "a.*.*|a.*", "a.*|ab|a.*.*"])
 def test_one_of_two_equivalent_globs_remains(expression: str) -> None:
     (glob,) = globs_of(parse(expression))
-    assert covers(glob, "a*")
-    assert covers("a*", glob)
+    assert glob_covers(glob, "a*")
+    assert glob_covers("a*", glob)
 
 
 @pytest.mark.slow
@@ -101,14 +101,14 @@ def test_wildcards_match_what_the_expressions_match() -> None:
 
 
 def test_one_wildcard_covers_another() -> None:
-    assert covers("*", "")
-    assert covers("a*", "a?*")
-    assert covers("*a*", "?a")
-    assert covers("?*", "?")
-    assert not covers("?", "*")
-    assert not covers("a", "?")
-    assert not covers("a*", "*")
-    assert not covers("?*", "*")
+    assert glob_covers("*", "")
+    assert glob_covers("a*", "a?*")
+    assert glob_covers("*a*", "?a")
+    assert glob_covers("?*", "?")
+    assert not glob_covers("?", "*")
+    assert not glob_covers("a", "?")
+    assert not glob_covers("a*", "*")
+    assert not glob_covers("?*", "*")
 
 
 # -- links ------------------------------------------------------------------------------------------------------------

@@ -285,7 +285,7 @@ class MergedSettings:
         for values in documents:
             layer = self._layer(values, framework.stem, profiles)
             condition = self._condition(layer)
-            if condition and not (profiles and matches(condition, profiles)):
+            if condition and not (profiles and matches_profiles(condition, profiles)):
                 continue
             if self._text(framework.platform_key, layer).lower() in ("", self._launch.service.container.platform):
                 is_final = is_for_profile or bool(condition)
@@ -321,7 +321,7 @@ def with_groups(profiles: Sequence[str], members_of: Callable[[str], Sequence[st
     return [*expanded]
 
 
-def matches(condition: str, profiles: Sequence[str]) -> bool:
+def matches_profiles(condition: str, profiles: Sequence[str]) -> bool:
     """Return whether one of the expressions in a list such as ``docker, cloud & !test`` holds."""
     return any(_holds(iter(_TOKEN.findall(text)[:_MAX_TOKENS]), profiles) for text in items_of(condition))
 

@@ -16,7 +16,7 @@ from momlint.readers.formats.resources import Attribute, Attributes, Resource, s
 from momlint.readers.products.aws.filters.model import MessagePattern, TextTest
 from momlint.readers.products.aws.model import AwsLink, AwsStack, Entity, ObjectFilter, SlotClaim
 from momlint.readers.products.aws.packaging.attributes import Field, block, doubt_of, items, plain, text, texts
-from momlint.readers.products.aws.packaging.entity_settings import key_of, references_to
+from momlint.readers.products.aws.packaging.entity_settings import claim_key, references_to
 from momlint.readers.products.aws.packaging.reader import Reader
 
 _NOTIFICATION = "aws_s3_bucket_notification"
@@ -62,7 +62,7 @@ def _claim_bucket(reader: Reader, owner: Resource, links: list[AwsLink]) -> None
     field = Field.of(owner, "bucket")
     bucket = reader.resolve(field, owner, "bucket")
     effect = [plain(owner.attributes.get(name)) for name in ("topic", "queue", "lambda_function", "eventbridge")]
-    key = key_of(field, owner, bucket)
+    key = claim_key(field, owner, bucket)
     claim = SlotClaim(
         slot="notifications", key=key, content=repr(effect), at=field.at, holder=bucket.title, doubt=doubt_of(owner)
     )

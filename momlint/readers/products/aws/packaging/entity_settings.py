@@ -1,6 +1,6 @@
 """Reads the settings of queues, topics, functions and rules that decide whether AWS deploys their links.
 
-`references_to` finds the form in which a setting names a resource: its ARN, its URL or its name. `key_of` builds the
+`references_to` finds the form in which a setting names a resource: its ARN, its URL or its name. `claim_key` builds the
 key that shows when two declarations compete for a slot of which AWS keeps only one.
 """
 
@@ -95,7 +95,7 @@ def bus_setting(reader: Reader, owner: Resource) -> TextSetting | None:
 def bus_key(reader: Reader, owner: Resource) -> Hashable:
     """Return a key that is equal for two rules or targets only if they are on one bus."""
     bus = reader.bus(owner)
-    stated = "default" if bus.name == "default" else key_of(reader.field(owner, "EventBusName"), owner, bus)
+    stated = "default" if bus.name == "default" else claim_key(reader.field(owner, "EventBusName"), owner, bus)
     return place_of(owner), stated
 
 
@@ -121,7 +121,7 @@ def _read_rule(reader: Reader, owner: Resource) -> None:
     name = reader.field(owner, "Name")
     if name.text:
         effect = [plain(reader.field(owner, key).value) for key in ("EventPattern", "ScheduleExpression", "State")]
-        key = bus_key(reader, owner), key_of(name, owner)
+        key = bus_key(reader, owner), claim_key(name, owner)
         claim = SlotClaim(
             slot="rule",
             key=key,
@@ -144,7 +144,7 @@ def _share_rule_claims(stack: AwsStack) -> None:
         link.settings.claims += claims.get(link.settings.rule_key, ())
 
 
-def key_of(field: Field, owner: Resource, entity: Entity | None = None) -> Hashable:
+def claim_key(field: Field, owner: Resource, entity: Entity | None = None) -> Hashable:
     """Return a key that is equal for two fields only if their values are. `entity` is what the field names."""
     value = field.text
     if entity is not None and not entity.is_external:

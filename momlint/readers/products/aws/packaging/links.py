@@ -47,7 +47,7 @@ from momlint.readers.products.aws.packaging.buckets import object_filter, open_a
 from momlint.readers.products.aws.packaging.entity_settings import (
     bus_key,
     bus_setting,
-    key_of,
+    claim_key,
     number_of,
     read_entity_settings,
     references_to,
@@ -118,9 +118,9 @@ class LinkReader(Reader):
             link.settings.region = self.catalogue.places.of(owner).region
             self._note_reference(link, rule.entity, name, "name")
             if rule.entity.is_external:
-                holder = link.settings.rule_key = bus_key(self, owner), key_of(name, owner)
+                holder = link.settings.rule_key = bus_key(self, owner), claim_key(name, owner)
         content = [plain(self.field(owner, name, entry).value, self.catalogue.expand) for name in ("Arn", *_INPUTS)]
-        key = holder, key_of(id_, owner)
+        key = holder, claim_key(id_, owner)
         claim = SlotClaim(
             slot="target", key=key, content=repr(content), at=id_.at, holder=rule.entity.title, doubt=doubt_of(owner)
         )
@@ -200,8 +200,8 @@ class LinkReader(Reader):
         self._note_reference(link, link.source, topic)
         if protocol in _PROTOCOLS:
             self._note_reference(link, link.target, endpoint)
-        receiver = endpoint if isinstance(endpoint, Entity) else key_of(endpoint, owner, link.target)
-        key = key_of(topic, owner, link.source), protocol, receiver
+        receiver = endpoint if isinstance(endpoint, Entity) else claim_key(endpoint, owner, link.target)
+        key = claim_key(topic, owner, link.source), protocol, receiver
         filter_ = (link.selector.pattern, link.selector.reads) if link.selector else None
         content = filter_, link.settings.is_raw
         self._claim(
@@ -259,7 +259,7 @@ class LinkReader(Reader):
             link,
             SlotClaim(
                 slot="redrive",
-                key=key_of(url, owner, queue),
+                key=claim_key(url, owner, queue),
                 content=link.target,
                 at=policy.at,
                 holder=queue.title,

@@ -425,7 +425,9 @@ def _may_be(holder: Identity | None, entity: Entity, stack: AwsStack) -> bool:
     return same_resource(holder, identity_of(entity)) is not False
 
 
-def qualified(catalogue: EntityCatalogue, function: LocatedString, qualifier: str, near: Resource) -> LocatedString:
+def qualified_function(
+    catalogue: EntityCatalogue, function: LocatedString, qualifier: str, near: Resource
+) -> LocatedString:
     """Return a value for an alias or version of a function. `function` may already end with the qualifier."""
     if not qualifier or isinstance(function, Derived):
         return function
@@ -439,6 +441,6 @@ def declare_alias(catalogue: EntityCatalogue, alias: Resource, function: Located
     """Declare an alias or version. It is external if its function is, as another deployment may add permissions."""
     declared = catalogue.find(function, ("function",), alias)
     if declared is None:
-        catalogue.look_up("function", alias, qualified(catalogue, function, qualifier, alias))
+        catalogue.look_up("function", alias, qualified_function(catalogue, function, qualifier, alias))
     else:
         catalogue.declare("function", alias, f"{declared.name}:{qualifier}").function = declared

@@ -23,7 +23,7 @@ from momlint.readers.products.aws.packaging.branches import (
 )
 from momlint.readers.products.aws.packaging.catalogue import EntityCatalogue
 from momlint.readers.products.aws.packaging.links import EnabledRule, LinkReader
-from momlint.readers.products.aws.packaging.reader import qualified
+from momlint.readers.products.aws.packaging.reader import qualified_function
 from momlint.readers.products.aws.packaging.registry_modules import expand_calls
 from momlint.readers.products.aws.packaging.senders import add_senders, declare_log_groups
 from momlint.readers.products.aws.policies import Statements
@@ -117,7 +117,7 @@ class _TerraformReader(LinkReader):
                 entity.policies.insert(0, self._policy(resource)._replace(doubt=""))
         for permission in self.of_type("aws_lambda_permission"):
             function, qualifier = (text(permission.attributes, name) for name in ("function_name", "qualifier"))
-            self.permit(permission, qualified(self.catalogue, function, qualifier, permission))
+            self.permit(permission, qualified_function(self.catalogue, function, qualifier, permission))
         for permission in self.of_type("aws_cloudwatch_event_permission"):
             account = {"AWS": self.catalogue.expand(text(permission.attributes, "principal"))}
             statement = {"Effect": "Allow", "Action": "events:PutEvents", "Resource": "*", "Principal": account}
@@ -294,7 +294,7 @@ def read_lookups(catalogue: EntityCatalogue, lookups: Sequence[Resource]) -> Non
         kind, argument = _LOOKUPS[lookup.type]
         value = text(lookup.attributes, argument)
         if lookup.type == "data.aws_lambda_alias":
-            value = qualified(catalogue, value, text(lookup.attributes, "name"), lookup)
+            value = qualified_function(catalogue, value, text(lookup.attributes, "name"), lookup)
         entity = catalogue.look_up(kind, lookup, value)
         # A plan holds what the lookup has returned.
         for name in ("arn", "url", "target_key_arn", *(("id", "target_key_id") if kind == "key" else ())):

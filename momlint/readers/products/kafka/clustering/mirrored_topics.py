@@ -33,8 +33,8 @@ from momlint.readers.products.kafka.mirrors.flows import (
     CreatedTopics,
     IdleWorkers,
     MirrorFlow,
-    covers,
     flow_of,
+    glob_covers,
     glob_of,
     idle_workers_of,
 )
@@ -156,7 +156,7 @@ def _mirrors(
     for name, limit in stated.items():
         # A mirror that differs from the others of its wildcard gets a store of its own.
         if limit is not None and name not in targets:
-            stores += [wide._replace(name=name) for wide in wildcards if covers(wide.name, name)][:1]
+            stores += [wide._replace(name=name) for wide in wildcards if glob_covers(wide.name, name)][:1]
     for store in stores:
         if store.limits is None or (own := store.limits.max_age) is None:
             continue
@@ -208,7 +208,7 @@ def _mirror_name(link: Link, topic: str) -> str | None:
     """Return the name that a flow gives to a topic or a glob, or None if it does not forward all of it."""
     for entry in link.route.filters:
         # A regular expression is not evaluated: one that allows topics counts as a match.
-        if covers(entry.pattern, topic) or (expression_in(entry.pattern) and not entry.denied):
+        if glob_covers(entry.pattern, topic) or (expression_in(entry.pattern) and not entry.denied):
             return None if entry.denied else entry.add + topic
     return None
 

@@ -32,8 +32,8 @@ from momlint.readers.products.kafka.mirrors.flows import (
     FlowClients,
     FlowReader,
     ListValue,
+    cluster_identifiers,
     glob_of,
-    identifiers,
 )
 from momlint.readers.products.kafka.mirrors.sessions import SERVERS, ClientSettings, session_of, worker_uses
 from momlint.readers.products.kafka.model.declared import changed_defaults, declared_topics
@@ -267,7 +267,7 @@ class _Reader(FlowReader):
         alias_setting = self.value(flow, f"{end}.cluster.alias")
         assert alias_setting is not None
         alias = "" if unknown_names(alias_setting.text) else alias_setting.text.strip()
-        hosts = identifiers(alias, servers, other_end)
+        hosts = cluster_identifiers(alias, servers, other_end)
         known = {node.key: node for node in self.broker.nodes}
         key = alias or end
         if key in known and known[key].hosts != hosts and known[key].hosts.isdisjoint(hosts):

@@ -11,7 +11,7 @@ character.
 properties file treats both as part of the value. The checked settings are those that ``MirrorSourceConfig`` gives a
 type, and the replicas of a worker's own topics. One bad value stops the flow.
 
-`identifiers` normalises bootstrap addresses, so that two connectors which use one Kafka cluster get a common
+`cluster_identifiers` normalises bootstrap addresses, so that two connectors which use one Kafka cluster get a common
 identifier. A *site* is one Kubernetes cluster or host. An address is *local* if it works only inside its site, as
 ``kafka:9092`` does, and *external* otherwise.
 """
@@ -278,7 +278,7 @@ class FlowReader(ABC):
         """Return the known bootstrap servers in a list, as ``host:port``."""
         addresses = (read_address(text.strip("\"'"), at) for text, at in servers.items())
         known = (address.text for address in addresses if self.is_server(address))
-        return {canonical(server.lower().rpartition("://")[2], self.namespace) for server in known}
+        return {canonical_address(server.lower().rpartition("://")[2], self.namespace) for server in known}
 
     def is_server(self, address: Address) -> bool:
         """Return whether a bootstrap server is known. Report one that a variable, build step or user must fill in."""
@@ -506,7 +506,7 @@ class FlowReader(ABC):
             included, possible = self.topic_list(topics, "topics")
         if _FORMERLY_INTERNAL[0] in internal:
             for topic in [*included]:
-                if any(covers(glob, topic.text) for glob in _FORMERLY_INTERNAL):
+                if any(glob_covers(glob, topic.text) for glob in _FORMERLY_INTERNAL):
                     included.remove(topic)
                     reason = phrase("internal-topic", name=topic.text)
                     self.report_unused(topic.at, reason, "rename the topic, or upgrade to Kafka 4.0")
@@ -514,7 +514,7 @@ class FlowReader(ABC):
             included += possible
         else:
             denied += guessed
-            included = [topic for topic in included if not any(covers(glob, topic.text) for glob, _ in guessed)]
+            included = [topic for topic in included if not any(glob_covers(glob, topic.text) for glob, _ in guessed)]
         for pattern, at in _distinct(denied):
             filters.append(Filter(pattern, "", "", at, denied=True, is_built_in=pattern in EXCLUDED_BY_DEFAULT))
         # `fix` must not edit a global list for one flow, so such filters are located at the flow.
@@ -628,13 +628,13 @@ def without_covered(several: Iterable[str]) -> list[str]:
 
     def is_covered(glob: str) -> bool:
         rivals = (other for length in lengths for other in by_prefix.get(glob[:length], ()))
-        wider = (other for other in rivals if other != glob and covers(other, glob))
-        return any(position[other] < position[glob] or not covers(glob, other) for other in wider)
+        wider = (other for other in rivals if other != glob and glob_covers(other, glob))
+        return any(position[other] < position[glob] or not glob_covers(glob, other) for other in wider)
 
     return [glob for glob in kept if not is_covered(glob)] if by_prefix else kept
 
 
-def covers(wide: str, narrow: str) -> bool:
+def glob_covers(wide: str, narrow: str) -> bool:
     """Return whether `wide` matches every name that `narrow` matches, as far as their signs show one by one.
 
     Unlike `momlint.model.topology.covering.covers`, it builds no automaton, so it misses that ``?*`` covers ``*?`` and
@@ -651,13 +651,13 @@ def covers(wide: str, narrow: str) -> bool:
 def acl_overlap(pattern: str, glob: str) -> str | None:
     """Return `pattern`, a literal or prefixed ACL, if it matches some name that `glob` matches."""
     if not pattern.endswith("*"):
-        return pattern if covers(glob, pattern) else None
+        return pattern if glob_covers(glob, pattern) else None
     head, star, _ = glob.partition("*")
     fits = all(sign in ("?", other) for sign, other in zip(head, pattern[:-1], strict=False))
     return pattern if fits and (star or len(head) >= len(pattern) - 1) else None
 
 
-def identifiers(alias: str, own: set[str], other: set[str]) -> set[str]:
+def cluster_identifiers(alias: str, own: set[str], other: set[str]) -> set[str]:
     """Return the identifiers of one end of a connector, given the bootstrap servers of both ends.
 
     Each site usually reaches its own cluster by a local name and the others by external names. Only the alias shows
@@ -678,14 +678,14 @@ def is_local(hosts: Collection[str]) -> bool:
 
 
 def is_route_to(external: str, local: str) -> bool:
-    """Return whether an external address is named after the Strimzi Service in a `canonical` local one."""
+    """Return whether an external address is named after the Strimzi Service in a `canonical_address` local one."""
     service = re.split("[. ]", local)[0]
     if not service.endswith("-kafka-bootstrap") or not is_local([local]) or is_local([external]):
         return False
     return re.match(rf"{re.escape(service.removesuffix('bootstrap'))}(?:\w+-)?bootstrap\b", external) is not None
 
 
-def canonical(server: str, namespace: str) -> str:
+def canonical_address(server: str, namespace: str) -> str:
     """Normalise the address of localhost or a Kubernetes Service. A Strimzi cluster's listeners all get one name."""
     server = _STRIMZI_ROUTE.sub(r"\1bootstrap", _STRIMZI_POD.sub("", server))
     match = _SERVICE.fullmatch(_LOOPBACK.sub("localhost", server))

@@ -35,8 +35,8 @@ from momlint.readers.products.kafka.mirrors.flows import (
     SITE,
     MirrorFlow,
     acl_overlap,
-    covers,
     flows_of,
+    glob_covers,
     glob_of,
     is_local,
     is_route_to,
@@ -313,7 +313,7 @@ def _add_heartbeats(flows: Sequence[_LinkedFlow]) -> None:
                 others = [
                     entry
                     for entry in route.filters
-                    if not any(covers(beat.pattern, entry.pattern) for beat in heartbeat_filters)
+                    if not any(glob_covers(beat.pattern, entry.pattern) for beat in heartbeat_filters)
                 ]
                 linked.route = route._replace(
                     filters=(*_returning_topics(flow, separator, f"*{HEARTBEATS}"), *heartbeat_filters, *others)
@@ -392,7 +392,7 @@ def _copies_its_output(route: Route) -> bool:
     if not add or route.remote.key == route.local.key:
         return False
     denied = (entry for entry in route.filters if entry.denied)
-    return all(entry.at == route.at and not covers(entry.pattern, f"{add}{add}x") for entry in denied)
+    return all(entry.at == route.at and not glob_covers(entry.pattern, f"{add}{add}x") for entry in denied)
 
 
 def _report_twin_sites(brokers: Sequence[BrokerBuilder]) -> None:
@@ -437,7 +437,7 @@ def _login(
                 own.node,
                 needs=tuple(need_of(_operation(use.direction), use.kind, use.name or "") for use in session.uses),
                 grants=grants.grants,
-                covers=covers,
+                covers=glob_covers,
                 meet=acl_overlap,
                 doubt=grants.doubt or session.doubt,
                 purpose=own.purpose,
@@ -486,7 +486,7 @@ def _may_block(denial: Grant, route: Route, direction: Direction) -> bool:
     if _WORKER_TOPICS.fullmatch(names):
         names = names.removesuffix("*")
     for entry in route.filters:
-        if entry.denied and (covers(entry.pattern, names) or ("*" not in names and _meets(entry.pattern, names))):
+        if entry.denied and (glob_covers(entry.pattern, names) or ("*" not in names and _meets(entry.pattern, names))):
             return False
         if not entry.denied and _meets(entry.pattern, names):
             return True

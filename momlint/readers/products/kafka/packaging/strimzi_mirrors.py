@@ -17,7 +17,7 @@ from momlint.readers.formats.kubernetes.model.cluster import KubernetesCluster, 
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, tables
 from momlint.readers.products.catalogues.resources import resource_problems
 from momlint.readers.products.kafka.mirrors.connect import CLUSTER_LIMIT, WORKER_LIMIT
-from momlint.readers.products.kafka.mirrors.flows import NAMESPACE, canonical
+from momlint.readers.products.kafka.mirrors.flows import NAMESPACE, canonical_address
 from momlint.readers.products.kafka.mirrors.launch import STRIMZI
 from momlint.readers.products.kafka.packaging.strimzi_clients import (
     DEFAULT_GROUPS,
@@ -290,7 +290,7 @@ def _servers(pod: Pod, cluster: Table) -> frozenset[str]:
     """Return the bootstrap servers of a cluster, or none if any is unknown."""
     text = cluster.string("bootstrapServers")
     listed = [] if unknown_names(text) else text.replace(",", " ").split()
-    return frozenset(canonical(server, pod.owner.namespace) for server in listed)
+    return frozenset(canonical_address(server, pod.owner.namespace) for server in listed)
 
 
 def mirror_sites(resources: Iterable[KubernetesObject]) -> dict[KubernetesObject, str]:

@@ -1,6 +1,6 @@
 """Computes the topics that cross each RabbitMQ link, and the subscriptions that queue bindings imply.
 
-`links.link` calls `Forwarding.run`, which turns the flows from `traffic` into the filters of each route. `crossing`
+`links.link` calls `Forwarding.run`, which turns the flows from `traffic` into the filters of each route. `keys_across_types`
 finds the routing keys that cross a federation link between exchanges of different types.
 
 Terms:
@@ -167,7 +167,7 @@ class Forwarding:
 
     def pull_feeds(self, pull: ResolvedFederation) -> list[LinkFeed]:
         """Return a feed for each exchange or queue of a federation link."""
-        what, keys = pull.federation.what, crossing(self.wiring, pull)
+        what, keys = pull.federation.what, keys_across_types(self.wiring, pull)
         return [LinkFeed(pull.source, what, remote, keys.get(local), (what, local)) for local, remote in pull.pairs]
 
     def shovel_feed(self, move: ResolvedShovel) -> LinkFeed:
@@ -457,7 +457,7 @@ def _binding_keys(wiring: Wiring, first: ResolvedFederation, exchange: str) -> s
     return binding_keys
 
 
-def crossing(wiring: Wiring, pull: ResolvedFederation) -> dict[str, tuple[Words, ...] | None]:
+def keys_across_types(wiring: Wiring, pull: ResolvedFederation) -> dict[str, tuple[Words, ...] | None]:
     """Return the key patterns that cross to each local exchange whose upstream has another type. None means all keys.
 
     The upstream exchange interprets the local binding keys according to its own type.
