@@ -1,9 +1,7 @@
-"""Adds what the checks of brokers and clients have established, and counts the conditions that a proof assumes.
+"""Adds to the verdict what the checks of brokers and clients have established, covered and assumed.
 
 For example, the files may not show whether a bridge can log in. The verdict then lists that condition as assumed, with
 the number of links that need it.
-
-The passes that count what a check has covered.
 """
 
 from __future__ import annotations

@@ -3,8 +3,6 @@
 MOM816 reports a gap as a note. This module checks the input again with assumed values for the gaps, and *withdraws*
 (removes) each finding that some value would make untrue. A gap is *idle* if no value can change the verdict.
 
-Finds the *idle* gaps: the unknown values in the input that cannot change the verdict.
-
 The *worst case* opens every unknown filter, links every similar name, and gives external brokers subscribers. Its check
 covers every value of a filter. It cannot cover every topic name or address, so a route with such a gap must also lie on
 no possible cycle or second path. Declared delivery depends on every route that leads to a subscriber.

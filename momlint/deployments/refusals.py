@@ -1,15 +1,8 @@
-"""Moves undelivered messages (MOM803) to the ACL line that blocks them, with the missing rights (MOM830).
+"""Moves undelivered messages and refused connections to the line of configuration that causes them.
 
-The topology omits what an ACL refuses, so the analysis sees only that a message has no path. A line is the cause if
-the message arrives once the line allows the access. `momlint fix` never makes that edit. Without such a message, a line
-is the cause if it withholds several rights.
-
-Moves refused connections to the setting of the broker that refuses them all.
-
-If six bridges cannot reach `listener 1883 127.0.0.1`, that line is wrong, and not the six addresses. A setting that
-admits another caller is not to blame. With only one caller, either end may be wrong, so the finding stays there.
-
-Moves an undelivered message (MOM803) to the address that lacks a standby for a `takeover` target.
+An undelivered message (MOM803) moves to the ACL line that blocks it, with the missing rights (MOM830), or to the
+address that lacks a standby for a ``takeover`` target. Refused connections move to the setting of the broker that
+refuses them all.
 """
 
 from __future__ import annotations
@@ -48,7 +41,12 @@ _OF_CONNECTIONS: Final = (Condition.CONNECT, Condition.LOGIN)
 
 
 def lead_to_refusing_rules(result: FileResult, opened: Opened, options: Options, services: FleetServices) -> FileResult:
-    """Move the findings that one ACL line explains. Call this once they point into the user's files."""
+    """Move the findings that one ACL line explains. Call this once they point into the user's files.
+
+    The topology omits what an ACL refuses, so the analysis sees only that a message has no path. A line is the cause if
+    the message arrives once the line allows the access. `momlint fix` never makes that edit. Without such a message, a
+    line is the cause if it withholds several rights.
+    """
     refusals = _rights_by_rule(result, opened)
     if not refusals:
         return result
@@ -70,6 +68,47 @@ def lead_to_refusing_rules(result: FileResult, opened: Opened, options: Options,
         label = "blocks the required messages" if blocked else "withholds the right"
         for index in (*blocked, *refused):
             findings[index] = at_cause(_explained(findings[index], rule), (file, span), label)
+    return result
+
+
+def lead_to_refusing_settings(
+    result: FileResult, opened: Opened, options: Options, services: FleetServices
+) -> FileResult:
+    """Move the findings of each shared refusal. Call this while they still point into generated texts.
+
+    If six bridges cannot reach `listener 1883 127.0.0.1`, that line is wrong, and not the six addresses. A setting that
+    admits another caller is not to blame. With only one caller, either end may be wrong, so the finding stays there.
+    """
+    causes: dict[tuple[str, Location], Location] = {}
+    for part in opened.joined.values():
+        for setting, faults in _faults_by_setting(part.network, opened).items():
+            callers = {real_location(opened, fault.file or "", fault.span) for fault in faults}
+            if len({(file, span.start.line) for file, span in callers}) > 1:
+                causes |= {(fault.code, (fault.file or "", fault.span)): setting for fault in faults}
+    for index, finding in enumerate(result.findings):
+        if cause := causes.get((finding.code, finding.stable_location)):
+            quoted = [other for other in finding.related if real_location(opened, other.file, other.span) == cause]
+            related = tuple(other for other in finding.related if other not in quoted)
+            label = quoted[0].message if quoted else "no caller uses this port"
+            result.findings[index] = at_cause(replace(finding, related=related), cause, label)
+    return result
+
+
+def lead_to_missing_standbys(
+    result: FileResult, opened: Opened, options: Options, services: FleetServices
+) -> FileResult:
+    """Move each finding that only one address explains. Its location becomes its anchor."""
+    for index, finding in enumerate(result.findings):
+        has_no_path = "no-path-between" in map(reason_of, phrases_in(finding.phrase))
+        if finding.code != "MOM803" or finding.anchor is not None or not has_no_path:
+            continue
+        by_address = {}
+        for loaded in opened.topologies:
+            if loaded.topology is not None and loaded.index in opened.joined:
+                for link, target in _stuck_links(finding, loaded.topology, opened.joined[loaded.index].network):
+                    by_address[link.route.remote.addresses[-1]] = link, target
+        if len(by_address) == 1:
+            result.findings[index] = _at_address(finding, *by_address.popitem()[1])
     return result
 
 
@@ -96,25 +135,6 @@ def _explained(finding: Finding, rule: RefusingRule) -> Finding:
     if finding.reason == "undelivered":
         message = phrase("undelivered", **{**fields_of(message), "why": phrase("acl-blocks-link")})
     return replace(finding, message=message, help=rule.advice)
-
-
-def lead_to_refusing_settings(
-    result: FileResult, opened: Opened, options: Options, services: FleetServices
-) -> FileResult:
-    """Move the findings of each shared refusal. Call this while they still point into generated texts."""
-    causes: dict[tuple[str, Location], Location] = {}
-    for part in opened.joined.values():
-        for setting, faults in _faults_by_setting(part.network, opened).items():
-            callers = {real_location(opened, fault.file or "", fault.span) for fault in faults}
-            if len({(file, span.start.line) for file, span in callers}) > 1:
-                causes |= {(fault.code, (fault.file or "", fault.span)): setting for fault in faults}
-    for index, finding in enumerate(result.findings):
-        if cause := causes.get((finding.code, finding.stable_location)):
-            quoted = [other for other in finding.related if real_location(opened, other.file, other.span) == cause]
-            related = tuple(other for other in finding.related if other not in quoted)
-            label = quoted[0].message if quoted else "no caller uses this port"
-            result.findings[index] = at_cause(replace(finding, related=related), cause, label)
-    return result
 
 
 def _faults_by_setting(network: Network, opened: Opened) -> dict[Location, list[Problem]]:
@@ -187,24 +207,6 @@ def _only_stated_listener(network: Network, name: str) -> Location | None:
             if (at := broker.stated_port(listener)) is not None:
                 stated.add((broker.file_of(at), at.span))
     return stated.pop() if len(stated) == 1 else None
-
-
-def lead_to_missing_standbys(
-    result: FileResult, opened: Opened, options: Options, services: FleetServices
-) -> FileResult:
-    """Move each finding that only one address explains. Its location becomes its anchor."""
-    for index, finding in enumerate(result.findings):
-        has_no_path = "no-path-between" in map(reason_of, phrases_in(finding.phrase))
-        if finding.code != "MOM803" or finding.anchor is not None or not has_no_path:
-            continue
-        by_address = {}
-        for loaded in opened.topologies:
-            if loaded.topology is not None and loaded.index in opened.joined:
-                for link, target in _stuck_links(finding, loaded.topology, opened.joined[loaded.index].network):
-                    by_address[link.route.remote.addresses[-1]] = link, target
-        if len(by_address) == 1:
-            result.findings[index] = _at_address(finding, *by_address.popitem()[1])
-    return result
 
 
 def _stuck_links(finding: Finding, topology: Topology, network: Network) -> Iterator[tuple[Link, str]]:

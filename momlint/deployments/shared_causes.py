@@ -1,10 +1,8 @@
-"""Finds the cause of each finding in a deployment, and moves the finding to the variable that holds a wrong value.
+"""Finds the cause of each finding in a deployment, and moves the finding to the variable or chart value that is wrong.
 
 One line can configure many hosts: a template, a file that several services mount, or a resource with `for_each`. Each
 finding at such a line gets a `SharedCause`. `momlint.checking.one_cause` merges equal causes after suppressions and the
 baseline, which therefore still see every finding at its original place.
-
-Moves a finding from a chart's template to the value that holds its wrong text.
 """
 
 from __future__ import annotations
@@ -59,6 +57,27 @@ def trace_causes(result: FileResult, opened: Opened, options: Options, services:
             result.findings[index] = _with_cause(with_suspects, cause, variables)
         for variable in (*variables, *suspects):
             fleet.show(result, variable)
+    return result
+
+
+def lead_to_values(
+    result: FileResult, opened: OpenedDeployment, options: Options, services: FleetServices
+) -> FileResult:
+    """Move the findings to their values. Call this while they still point into generated texts."""
+    for index, finding in enumerate(result.findings):
+        if finding.is_hidden or finding.meaning.role in (FindingRole.GAP, FindingRole.UNREAD):
+            continue
+        pieces = _pieces_at(opened, finding.file, finding.span)
+        culprit = _wrong_piece(finding, pieces)
+        if culprit is None:
+            # Any of the values may be the one to edit.
+            values = [piece.definition for piece in pieces if piece.definition]
+            places = [Related(value.file, value.span, "the value is set here") for value in values]
+            result.findings[index] = replace(finding, related=(*finding.related, *places))
+        elif culprit.definition is not None:
+            location = culprit.definition.file, culprit.definition.span
+            result.findings[index] = moved(finding, location, "the template uses it here")
+        _mask_secrets(result, opened, finding, pieces)
     return result
 
 
@@ -186,27 +205,6 @@ def _reasons(message: str) -> Iterator[str]:
 
 def _place(variable: Sourced) -> tuple[str, Span]:
     return variable.file, variable.span
-
-
-def lead_to_values(
-    result: FileResult, opened: OpenedDeployment, options: Options, services: FleetServices
-) -> FileResult:
-    """Move the findings to their values. Call this while they still point into generated texts."""
-    for index, finding in enumerate(result.findings):
-        if finding.is_hidden or finding.meaning.role in (FindingRole.GAP, FindingRole.UNREAD):
-            continue
-        pieces = _pieces_at(opened, finding.file, finding.span)
-        culprit = _wrong_piece(finding, pieces)
-        if culprit is None:
-            # Any of the values may be the one to edit.
-            values = [piece.definition for piece in pieces if piece.definition]
-            places = [Related(value.file, value.span, "the value is set here") for value in values]
-            result.findings[index] = replace(finding, related=(*finding.related, *places))
-        elif culprit.definition is not None:
-            location = culprit.definition.file, culprit.definition.span
-            result.findings[index] = moved(finding, location, "the template uses it here")
-        _mask_secrets(result, opened, finding, pieces)
-    return result
 
 
 def _pieces_at(opened: OpenedDeployment, file: str, span: Span) -> Sequence[EmbeddedPiece]:

@@ -1,16 +1,14 @@
 """Withholds the proof if an address that matches no broker may close a loop or break a ``never`` (MOM815).
 
-`momlint.deployments.unmatched_addresses` lists the *guesses*: each gives one such host to one broker. A *trial* checks
-the deployment again with some guesses. The faults that only the trial has depend on them.
-
-Each guess is tried alone, and then together with others, because two brokers may dial each other. The size of the
-deployment limits the number of trials. If a guess remains untried, its address is a gap too.
-
-Finds the brokers of a deployment that an address may reach, although it matches none.
-
 A private IP address, a local name or a single label may belong to any machine nearby. A broker is a *candidate* for
 such an address if it accepts connections from the network on its port, and does not dial that host itself. A public
 host has no candidates.
+
+A *guess* gives one such host to one candidate. A *trial* checks the deployment again with some guesses. The faults that
+only the trial has depend on them.
+
+Each guess is tried alone, and then together with others, because two brokers may dial each other. The size of the
+deployment limits the number of trials. If a guess remains untried, its address is a gap too.
 """
 
 from __future__ import annotations

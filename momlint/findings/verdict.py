@@ -284,8 +284,8 @@ class AssumedDetail(NamedTuple):
 class Limit(NamedTuple):
     """Something that momlint did not check, although a reader could take a claim to include it.
 
-    `name` is a key of `momlint.report.not_covered.LIMITS`. `subjects` names the entries or links that it concerns, if its
-    wording lists them.
+    `name` is a key of `momlint.report.not_covered.LIMITS`. `subjects` names the entries or links that it concerns, if
+    its wording lists them.
     """
 
     name: str

@@ -1,11 +1,7 @@
-"""Words what a verdict assumes, for the list ``Assumed``. `momlint.report.assumptions` has the sentences.
+"""Words what a verdict assumes, for the list ``Assumed``.
 
-Gives each condition that a proof can assume its one sentence, which says what an operator must check.
-
-To add a condition, name it in `Proof.assumed`, add its row to `CONDITIONS`, and run
-``scripts/generate/write_references.py``.
-
-Says of each condition in `momlint.report.assumptions` why no input can contradict it, unless one can.
+Each condition that a proof can assume has one sentence, which says what an operator must check. To add a condition,
+name it in `Proof.assumed`, add its row to `CONDITIONS`, and run ``scripts/generate/write_references.py``.
 
 A proof must not rest on a condition that its own input contradicts. So every condition is in one of two places:
 

@@ -1,6 +1,6 @@
-"""Choose the findings that a report for people shows, so that repeats and notes do not hide an error.
+"""Chooses the findings that a report for people shows, so that repeats and notes do not hide an error.
 
-Sets aside the notes that a sound design often has, so that a report for people gives each kind one line.
+*Advice* is a note that a sound design often has. `without_advice` sets these aside, so that each kind gets one line.
 """
 
 from __future__ import annotations

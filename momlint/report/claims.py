@@ -1,6 +1,7 @@
-"""Words what a run proved apart from its entries: the main claim with its scope, and the further ones.
+"""Words what a run proved apart from its entries, and which engines made the proof.
 
-Says which engines made a proof: what the solver decided, what it confirmed, and what it took as given.
+The main claim has a scope, and further claims may follow it. The lines about engines say what the solver decided, what
+it confirmed, and what it took as given.
 """
 
 from __future__ import annotations
@@ -36,6 +37,21 @@ _TRUSTED_BRIEFLY: Final = _TRUSTED | {Trusted.PATHS: "precomputed paths", Truste
 _MAX_UNCONFIRMED: Final = 5
 
 
+def all_claims(report: Report, *, with_counts: bool = False) -> list[str]:
+    """Return a clause for each result, the most important first. There is at least one.
+
+    The lines of the entries state some results. Only `with_counts` are those counted here too.
+    """
+    delivery = [*_delivery(report)] if holds(report.verdict, Property.DELIVERY) else []
+    if report.proof.accepted:  # The user has hidden a finding about routes that a scenario cuts.
+        delivery = [f"{claim}, except for the exempt routes" for claim in delivery]
+    has_entries = bool(delivery) and any(levels_of(report.proof.guarantees))
+    if with_counts and has_entries:
+        delivery += _route_count(report)
+    claims = [*delivery, *_other_claims(report, has_entries=has_entries and not with_counts)]
+    return claims or [_property_names(report.verdict) or _ONLY_LOCAL]
+
+
 def holds(verdict: Verdict, *names: Property) -> bool:
     """Return whether all these properties hold in the verdict."""
     return {entry.name for entry in verdict.properties if entry.state is State.HOLDS}.issuperset(names)
@@ -58,21 +74,6 @@ def no_loops_or_duplicates(proof: Proof) -> str:
         return f"{loops} and {duplicates}"
     keys = listed(sorted(proof.allowing_duplicates), _MAX_ALLOWING)
     return f"{loops.removesuffix(',')}, and {duplicates} except for the subscribers of {keys}"
-
-
-def all_claims(report: Report, *, with_counts: bool = False) -> list[str]:
-    """Return a clause for each result, the most important first. There is at least one.
-
-    The lines of the entries state some results. Only `with_counts` are those counted here too.
-    """
-    delivery = [*_delivery(report)] if holds(report.verdict, Property.DELIVERY) else []
-    if report.proof.accepted:  # The user has hidden a finding about routes that a scenario cuts.
-        delivery = [f"{claim}, except for the exempt routes" for claim in delivery]
-    has_entries = bool(delivery) and any(levels_of(report.proof.guarantees))
-    if with_counts and has_entries:
-        delivery += _route_count(report)
-    claims = [*delivery, *_other_claims(report, has_entries=has_entries and not with_counts)]
-    return claims or [_property_names(report.verdict) or _ONLY_LOCAL]
 
 
 def _delivery(report: Report) -> Iterator[str]:

@@ -1,10 +1,8 @@
 """Words what can still go wrong, for the list ``Not covered``.
 
+It also describes the brokers, clients and declared links that a verdict omits, and why it omits them.
+
 To add a limit, put a `Limit` in `Proof.limits`, and add its sentence to `LIMITS`.
-
-Describes the brokers and clients that a verdict does not cover.
-
-Describes how many of the declared links a verdict covers, and why it omits the others.
 """
 
 from __future__ import annotations
@@ -126,14 +124,6 @@ OMISSIONS: Final = {
 }
 
 
-def described_limit(limit: Limit, names: Names | None = None) -> str:
-    """Return the sentence for one limit."""
-    list_names = names.listed if names else listed
-    subjects = limit.subjects
-    fields = {"subjects": list_names(subjects), "phrases": list_names(subjects, plain=True)}
-    return LIMITS[limit.name].format(**fields, topics=names.topics(subjects) if names else fields["subjects"]) + "."
-
-
 def not_covered(report: Report, names: Names, *, has_claims: bool) -> Iterator[str]:
     """Yield a sentence for each limit, and one for the omitted links. A verdict without claims has no limits."""
     verdict = report.verdict
@@ -145,6 +135,14 @@ def not_covered(report: Report, names: Names, *, has_claims: bool) -> Iterator[s
         yield from specific or [described_limit(limit, names)]
     if verdict.coverage.omitted:
         yield f"Some links were not checked: {omitted_links(verdict.coverage)}. `momlint inspect` lists them."
+
+
+def described_limit(limit: Limit, names: Names | None = None) -> str:
+    """Return the sentence for one limit."""
+    list_names = names.listed if names else listed
+    subjects = limit.subjects
+    fields = {"subjects": list_names(subjects), "phrases": list_names(subjects, plain=True)}
+    return LIMITS[limit.name].format(**fields, topics=names.topics(subjects) if names else fields["subjects"]) + "."
 
 
 def _lost_acknowledgements(report: Report, names: Names) -> Iterator[str]:

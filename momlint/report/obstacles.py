@@ -1,10 +1,10 @@
-"""Words the line of each deployment in a verdict, so that one unread example hides no other result.
-
-Word the verdict of a run that proved nothing.
+"""Words the verdict of a run that proved nothing, and the result of each deployment.
 
 `momlint.report.closing` calls the public function that is named after the verdict's status. Each returns the clause
 after the first word, as in "Failed: 2 message loops", and the detail lines below it. A finding is *hidden* if it is
 ignored, suppressed or in the baseline.
+
+Each deployment gets its own line, so that one unread example hides no other result.
 """
 
 from __future__ import annotations
@@ -40,6 +40,87 @@ _ADJECTIVES: Final = {
 _MAX_KINDS: Final = 3
 #: The verdict locates this many hidden findings.
 _MAX_HIDDEN: Final = 3
+
+
+def failed(report: Report) -> tuple[str, list[str]]:
+    """Count the reported faults by their kind."""
+    counts = _fault_counts(report)
+    kinds = [counted(number, *nouns) for nouns, number in counts.items()]
+    lines = []
+    if len(kinds) > _MAX_KINDS:
+        named = _MAX_KINDS - 1
+        lines.append(f"Other faults: {joined(kinds[named:])}.")
+        kinds[named:] = [counted(sum([*counts.values()][named:]), "other fault")]
+    if report.proof.unevaluated:
+        lines.append("The input is also incomplete; see `momlint inspect`.")
+    return joined(kinds), lines
+
+
+def not_proved(report: Report) -> tuple[str, list[str]]:
+    """Describe what prevents the proof, and locate it if the report hides its findings."""
+    if any(finding.meaning.role is FindingRole.BUG for finding in report.findings):
+        return "momlint stopped with an internal error", []
+    if _fault_counts(report):
+        return failed(report)
+    lines = [*_hidden_findings(report.verdict)]
+    if report.summary.complete and claims.is_free_of_loops_and_duplicates(report.verdict):
+        lines.append(f"Found {claims.no_loops_or_duplicates(report.proof)}.")
+    return _obstacle(report), lines
+
+
+def undecided(report: Report) -> tuple[str, list[str]]:
+    """Count the queries without an answer."""
+    if not report.summary.undecided:
+        return "a check exceeded a limit", []
+    return f"{counted(report.summary.undecided, 'query', 'queries')} could not be answered", []
+
+
+def incomplete(report: Report) -> tuple[str, list[str]]:
+    """Count the gaps, and locate the first."""
+    gaps = report.proof.gaps
+    start = f"no {'errors' if report.summary.warnings else 'problems'} found, but "
+    if any(entry.state is not State.HOLDS for entry in abridged(report.verdict.requirements)):
+        start = ""
+    if report.failures:
+        return f"{counted(len(report.failures), 'input')} could not be read", []
+    if not gaps:
+        return f"{start}some input could not be read", []
+    # `momlint.report.not_covered` names the unread brokers.
+    others = [gap for gap in gaps if reason_of(gap.message) != "broker-not-read"]
+    has_unknown_input = any(FaultTrait.ONLY_DURABILITY not in fault_of(gap.message).traits for gap in gaps)
+    lines = []
+    if others:
+        first = f"{others[0].file}:{others[0].span.start.line}: {others[0].message}"
+        lines = [f"Gap: {first}."]
+        if len({(gap.file, gap.span) for gap in others}) > 1:
+            lines = [f"First gap: {first}."]
+            if has_unknown_input:
+                lines.append("`momlint inspect` lists the files.")
+    if has_unknown_input and claims.holds(report.verdict, Property.LOOP_FREEDOM):
+        lines.append("No message can loop, whatever the unknown filters match.")
+    places = {(gap.file, gap.span) for gap in gaps}
+    return f"{start}{counted(len(places), 'place')} could not be evaluated", lines
+
+
+def nothing_to_prove(report: Report) -> tuple[str, list[str]]:
+    """Give the reason why there is nothing to prove."""
+    if not report.summary.brokers:
+        has_brokers = any(entry.role is WorkloadRole.BROKER for entry in report.verdict.census)
+        return "no broker was checked" if has_brokers else "found no brokers", []
+    if not report.summary.links and report.proof.services:
+        return "the files do not show whether a service reaches its broker", []
+    if not report.summary.links and report.proof.servers and report.summary.brokers <= report.summary.deployments:
+        if not any(report.proof.servers.values()):
+            return "the files declare objects for a broker, but neither its settings nor a service that uses it", []
+        subject = "the broker's" if report.summary.brokers == 1 else "each broker's"
+        if any(entry.role is WorkloadRole.CLIENT for entry in report.verdict.census):
+            return f"{subject} settings were checked, but no service is known to use it", []
+        return f"{subject} settings were checked, but no service has its address in a file that momlint reads", []
+    if not report.summary.links:
+        return f"found no links between {_nodes(report)}", []
+    if report.verdict.coverage.declared:
+        return "every link ends outside its deployment", []
+    return "no topic sends messages from one broker to another", []
 
 
 def result_of(report: Report) -> str:
@@ -113,20 +194,6 @@ def deployment_items(report: Report, most: int) -> Iterator[Item]:
         yield Item(f"{count}: {joined(states)}. `--verbose` lists all.")
 
 
-def failed(report: Report) -> tuple[str, list[str]]:
-    """Count the reported faults by their kind."""
-    counts = _fault_counts(report)
-    kinds = [counted(number, *nouns) for nouns, number in counts.items()]
-    lines = []
-    if len(kinds) > _MAX_KINDS:
-        named = _MAX_KINDS - 1
-        lines.append(f"Other faults: {joined(kinds[named:])}.")
-        kinds[named:] = [counted(sum([*counts.values()][named:]), "other fault")]
-    if report.proof.unevaluated:
-        lines.append("The input is also incomplete; see `momlint inspect`.")
-    return joined(kinds), lines
-
-
 def _fault_counts(report: Report) -> Counter[tuple[str, str]]:
     """Count the reported faults by their singular and plural noun. Those of one root cause count once."""
     faults = []
@@ -135,18 +202,6 @@ def _fault_counts(report: Report) -> Counter[tuple[str, str]]:
             faults.append(finding)
     blocks = sorted(by_cause(faults), key=lambda finding: finding.code)
     return Counter((finding.meaning.fault, finding.meaning.faults) for finding in blocks)
-
-
-def not_proved(report: Report) -> tuple[str, list[str]]:
-    """Describe what prevents the proof, and locate it if the report hides its findings."""
-    if any(finding.meaning.role is FindingRole.BUG for finding in report.findings):
-        return "momlint stopped with an internal error", []
-    if _fault_counts(report):
-        return failed(report)
-    lines = [*_hidden_findings(report.verdict)]
-    if report.summary.complete and claims.is_free_of_loops_and_duplicates(report.verdict):
-        lines.append(f"Found {claims.no_loops_or_duplicates(report.proof)}.")
-    return _obstacle(report), lines
 
 
 def _obstacle(report: Report) -> str:
@@ -225,64 +280,9 @@ def _hidden_findings(verdict: Verdict) -> Iterator[str]:
         yield f"Hidden: {', '.join(places[:_MAX_HIDDEN])}{more}."
 
 
-def undecided(report: Report) -> tuple[str, list[str]]:
-    """Count the queries without an answer."""
-    if not report.summary.undecided:
-        return "a check exceeded a limit", []
-    return f"{counted(report.summary.undecided, 'query', 'queries')} could not be answered", []
-
-
-def incomplete(report: Report) -> tuple[str, list[str]]:
-    """Count the gaps, and locate the first."""
-    gaps = report.proof.gaps
-    start = f"no {'errors' if report.summary.warnings else 'problems'} found, but "
-    if any(entry.state is not State.HOLDS for entry in abridged(report.verdict.requirements)):
-        start = ""
-    if report.failures:
-        return f"{counted(len(report.failures), 'input')} could not be read", []
-    if not gaps:
-        return f"{start}some input could not be read", []
-    # `momlint.report.not_covered` names the unread brokers.
-    others = [gap for gap in gaps if reason_of(gap.message) != "broker-not-read"]
-    has_unknown_input = any(FaultTrait.ONLY_DURABILITY not in fault_of(gap.message).traits for gap in gaps)
-    lines = []
-    if others:
-        first = f"{others[0].file}:{others[0].span.start.line}: {others[0].message}"
-        lines = [f"Gap: {first}."]
-        if len({(gap.file, gap.span) for gap in others}) > 1:
-            lines = [f"First gap: {first}."]
-            if has_unknown_input:
-                lines.append("`momlint inspect` lists the files.")
-    if has_unknown_input and claims.holds(report.verdict, Property.LOOP_FREEDOM):
-        lines.append("No message can loop, whatever the unknown filters match.")
-    places = {(gap.file, gap.span) for gap in gaps}
-    return f"{start}{counted(len(places), 'place')} could not be evaluated", lines
-
-
 def _nodes(report: Report) -> str:
     """Return the plural noun for all the nodes of a run."""
     proof = report.proof
     if report.summary.brokers > sum(proof.resources.values()) + len(proof.external_resources):
         return BROKER.plural
     return common_noun([*proof.resources, *(noun for noun, _ in proof.external_resources)]).plural
-
-
-def nothing_to_prove(report: Report) -> tuple[str, list[str]]:
-    """Give the reason why there is nothing to prove."""
-    if not report.summary.brokers:
-        has_brokers = any(entry.role is WorkloadRole.BROKER for entry in report.verdict.census)
-        return "no broker was checked" if has_brokers else "found no brokers", []
-    if not report.summary.links and report.proof.services:
-        return "the files do not show whether a service reaches its broker", []
-    if not report.summary.links and report.proof.servers and report.summary.brokers <= report.summary.deployments:
-        if not any(report.proof.servers.values()):
-            return "the files declare objects for a broker, but neither its settings nor a service that uses it", []
-        subject = "the broker's" if report.summary.brokers == 1 else "each broker's"
-        if any(entry.role is WorkloadRole.CLIENT for entry in report.verdict.census):
-            return f"{subject} settings were checked, but no service is known to use it", []
-        return f"{subject} settings were checked, but no service has its address in a file that momlint reads", []
-    if not report.summary.links:
-        return f"found no links between {_nodes(report)}", []
-    if report.verdict.coverage.declared:
-        return "every link ends outside its deployment", []
-    return "no topic sends messages from one broker to another", []

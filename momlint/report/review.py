@@ -1,10 +1,10 @@
-"""Render the result of ``momlint diff`` for bridged topologies and for several deployments.
+"""Renders the result of ``momlint diff`` for bridged topologies and for several deployments.
 
 `momlint.tools.diff.review` computes the `Review`. Each change becomes a sentence such as "`orders/#` from `edge1` no
 longer reaches `hub`". The text and Markdown formats merge similar sentences, and JSON lists every change.
 `momlint.report.changes` (imported as ``routed``) renders the changes of routed topologies.
 
-Describes the filter values that destinations gain or lose, for ``momlint diff``.
+Where links select messages by their content, the changes include the filter values that destinations gain or lose.
 """
 
 from __future__ import annotations

@@ -1,14 +1,10 @@
-"""Render a report as SARIF 2.1.0 for code scanning services and editors.
+"""Renders a report as SARIF 2.1.0 for code scanning services and editors.
 
 GitHub rejects a run with more than 25,000 results and shows 5,000. The log therefore holds the `CAP` most severe
 results, and a notification counts the rest. It also limits the description of a rule, and the locations of a result.
 Fingerprints do not depend on line numbers.
 
-Compute `primaryLocationLineHash`, GitHub's fingerprint for the line of a SARIF result.
-
-The hash is a polynomial modulo 2^64 over 100 characters from the start of the line, without tabs and spaces. A number
-after a colon distinguishes lines with the same hash. GitHub's upload action computes the same value, except within the
-last 100 characters of a file that has no final line end.
+`line_hashes` computes ``primaryLocationLineHash``, GitHub's fingerprint for the line of a result.
 """
 
 from __future__ import annotations
@@ -57,17 +53,6 @@ _MASK = (1 << 64) - 1
 _END = "\uffff"
 
 
-def omission_notice(report: Report) -> str | None:
-    """Return a notice about the findings beyond `CAP`, or None if all findings fit."""
-    total = len(report.findings)
-    if total <= CAP:
-        return None
-    return (
-        f"SARIF services show {CAP:,} results of a run: this report has the {CAP:,} most severe of {total:,} "
-        f"findings and leaves out {total - CAP:,}. The JSON report has them all."
-    )
-
-
 def render(report: Report, rules: Sequence[RuleInfo] = ()) -> str:
     """Render `report` as a SARIF log with one run. `rules` is the whole catalogue, in order.
 
@@ -111,6 +96,17 @@ def render(report: Report, rules: Sequence[RuleInfo] = ()) -> str:
     }
     log = {"$schema": SCHEMA, "version": "2.1.0", "runs": [run]}
     return json_printable(json.dumps(log, ensure_ascii=False, indent=2) + "\n")
+
+
+def omission_notice(report: Report) -> str | None:
+    """Return a notice about the findings beyond `CAP`, or None if all findings fit."""
+    total = len(report.findings)
+    if total <= CAP:
+        return None
+    return (
+        f"SARIF services show {CAP:,} results of a run: this report has the {CAP:,} most severe of {total:,} "
+        f"findings and leaves out {total - CAP:,}. The JSON report has them all."
+    )
 
 
 def _verdict(verdict: Verdict) -> dict[str, Any]:
@@ -294,7 +290,12 @@ def _covered(lines: Sequence[str], span: Span) -> str:
 
 
 def line_hashes(lines: Sequence[str], wanted: Iterable[int]) -> dict[int, str]:
-    """Return the hash of each existing line in `wanted` (1-based). `lines` have no line ends."""
+    """Return the hash of each existing line in `wanted` (1-based). `lines` have no line ends.
+
+    The hash is a polynomial modulo 2^64 over 100 characters from the start of the line, without tabs and spaces. A
+    number after a colon distinguishes lines with the same hash. GitHub's upload action computes the same value, except
+    within the last 100 characters of a file that has no final line end.
+    """
     numbers = {number for number in wanted if 1 <= number <= len(lines)}
     if not numbers:
         return {}

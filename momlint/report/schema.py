@@ -1,10 +1,6 @@
 """Builds the JSON Schemas of momlint's JSON outputs.
 
-Defines the JSON Schema of the sums for ``max_outage``.
-
-Builds the JSON Schema of the verdict in a report.
-
-The JSON schemas of a verdict's settings, and of its claims about acknowledged messages.
+`json_schema` describes the report of ``check``, including its verdict, settings and sums for ``max_outage``.
 """
 
 from __future__ import annotations

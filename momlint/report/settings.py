@@ -1,8 +1,7 @@
 """Words the settings that a proof needs, for the list ``You must set``.
 
-Joins the settings that differ only in the variables of a ``for_each``.
-
-With ``"van-{n}": {for_each: {n: 001..100}}``, the 100 settings
+Settings that differ only in the variables of a ``for_each`` are joined. With ``"van-{n}": {for_each: {n: 001..100}}``,
+the 100 settings
 
     sources=van-001 for fleet.001.> at hub
     sources=van-002 for fleet.002.> at hub
@@ -52,6 +51,24 @@ _AMOUNT: Final = re.compile(r"-?[0-9]+[a-z]{0,3}")
 _GAP, _GAP_IN_CAPITALS = "\0", "\1"
 #: The settings of one name are left as they are if they concern more pairs of a name and a broker.
 _MAX_PAIRS: Final = 200_000
+
+
+def setting_items(settings: Sequence[Setting], names: Names) -> tuple[list[Item], list[str]]:
+    """Return a line for each setting, and the sentences that explain those lines."""
+    if names.is_full:
+        return [*dict.fromkeys(_item([_Line(setting)], names) for setting in settings)], []
+    lines = _with_examples([*_with_unions([*_with_variables(settings, names)])])
+    is_compact = len(lines) > _MOST_SINGLE_LINES
+    by_item: dict[Hashable, list[_Line]] = defaultdict(list)
+    for line in lines:
+        by_item[_scope_of(line) if is_compact else line].append(line)
+    items = [_item(alike, names, is_compact=is_compact) for alike in by_item.values()]
+    notes = []
+    if any(line.share or line.further or _omits_names(line.setting, names) for line in lines):
+        notes.append("`--verbose` names everything that these settings apply to.")
+    if capitals := names_in_capitals(names.variables, [item.text for item in items]):
+        notes.append(joined([f"`{{{name.upper()}}}` is `{{{name}}}`" for name in capitals]) + " in capitals.")
+    return [*dict.fromkeys(items)], notes
 
 
 class _ProductWords(NamedTuple):
@@ -137,24 +154,6 @@ class _Line(NamedTuple):
     is_union: bool = False
     #: The number of further lines for which it is the example.
     further: int = 0
-
-
-def setting_items(settings: Sequence[Setting], names: Names) -> tuple[list[Item], list[str]]:
-    """Return a line for each setting, and the sentences that explain those lines."""
-    if names.is_full:
-        return [*dict.fromkeys(_item([_Line(setting)], names) for setting in settings)], []
-    lines = _with_examples([*_with_unions([*_with_variables(settings, names)])])
-    is_compact = len(lines) > _MOST_SINGLE_LINES
-    by_item: dict[Hashable, list[_Line]] = defaultdict(list)
-    for line in lines:
-        by_item[_scope_of(line) if is_compact else line].append(line)
-    items = [_item(alike, names, is_compact=is_compact) for alike in by_item.values()]
-    notes = []
-    if any(line.share or line.further or _omits_names(line.setting, names) for line in lines):
-        notes.append("`--verbose` names everything that these settings apply to.")
-    if capitals := names_in_capitals(names.variables, [item.text for item in items]):
-        notes.append(joined([f"`{{{name.upper()}}}` is `{{{name}}}`" for name in capitals]) + " in capitals.")
-    return [*dict.fromkeys(items)], notes
 
 
 def _anywhere(setting: Setting) -> Setting:

@@ -1,6 +1,7 @@
-"""Words the changes to requirements, promises and entries, which routed and bridged comparisons share.
+"""Words the changes to what a topology or a deployment declares, for ``momlint diff``.
 
-Renders the changes to declared stores, rights and bindings, for ``momlint diff``.
+Routed and bridged comparisons share the changes to requirements, promises and entries. A deployment also declares
+*facts*: its stores, rights and bindings.
 """
 
 from __future__ import annotations

@@ -1,13 +1,13 @@
 """Defines the verdict in words. `momlint.report.closing` builds it, and every output for people renders it.
 
-Checked 2 Kafka clusters (12 brokers) and 1 link.                            checked
-Proved: 1 topic is delivered in normal operation.                            outcome
-  orders  is published and read at `east`.                                   entries
-  No message loops. z3 confirmed the result.                                 details
-You must set:                                                                lists
-  Producers  `acks=all` for `orders` (the default since Kafka 3.0)
+    Checked 2 Kafka clusters (12 brokers) and 1 link.                            checked
+    Proved: 1 topic is delivered in normal operation.                            outcome
+      orders  is published and read at `east`.                                   entries
+      No message loops. z3 confirmed the result.                                 details
+    You must set:                                                                lists
+      Producers  `acks=all` for `orders` (the default since Kafka 3.0)
 
-Wrap long lines at spaces, so that a terminal does not break them inside a word.
+`folded` wraps long lines at spaces, so that a terminal does not break them inside a word.
 """
 
 from __future__ import annotations

@@ -1,6 +1,7 @@
-"""The pass that compares each topology with what its topology file states.
+"""Compares each deployed topology with what its topology file states.
 
-Finds the brokers that only the design or only the deployment has.
+This pass finds the brokers that only the design or only the deployment has. It calls the other modules of this folder
+for the links, clusters and settings.
 """
 
 from __future__ import annotations

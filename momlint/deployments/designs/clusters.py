@@ -1,13 +1,11 @@
-"""Compares the sizes of a design's clusters, and the copies that its topics state, with the deployed ones.
+"""Compares the clusters of a design with the deployed ones: their sizes, their zones and the copies of their topics.
 
-A *voter* is a member of the quorum.
+A *voter* is a member of the quorum. `MissingStores` finds the topics and queues that an entry with ``replicas`` needs,
+and that the brokers' files lack.
 
-Compares the sites and zones of a topology file's clusters with the zones to which Kubernetes pins their pods.
-
-A proof about ``sites`` takes each server's site from the file. If the manifests pin a standby cluster to a zone of the
-primary's site, the loss of that site takes both.
-
-Finds the topics and queues that an entry with ``replicas`` needs, and that the brokers' files lack.
+The sites and zones of a cluster must be those to which Kubernetes pins its pods. A proof about ``sites`` takes each
+server's site from the file. If the manifests pin a standby cluster to a zone of the primary's site, the loss of that
+site takes both.
 """
 
 from __future__ import annotations

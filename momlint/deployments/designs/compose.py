@@ -1,8 +1,8 @@
 """Finds the slips in a Compose project with which a designed broker does not start, or its clients cannot reach it.
 
-Without a design they are no finding, because the file may be a draft or a part of another project.
+The start also fails if a broker refuses the written job that waits for the links.
 
-Finds the brokers that refuse the written job which waits for the links. The start would then fail.
+Without a design they are no finding, because the file may be a draft or a part of another project.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Compares the settings of a deployed link with those that its designed link states.
-
-Finds the limits that the brokers' files give the backlog of a deployed link.
-"""
+"""Compares the settings and backlog limits of a deployed link with those that its designed link states."""
 
 from __future__ import annotations
 
@@ -38,18 +35,6 @@ class Mismatch(NamedTuple):
     place: Place
     advice: str = ""
     code: str = DIFFERS
-
-
-#: Compares one setting of a designed link with a deployed link, for the filter at a position of the latter.
-Check: TypeAlias = Callable[[Link, Link, int], Mismatch | None]
-
-
-def shown(key: str, value: object) -> str:
-    """Write a setting as a topology file does."""
-    if value is None:
-        return f"no `{key}`"
-    text = f"{value:g}" if isinstance(value, float) else str(value)
-    return f"`{key}: {text.lower() if isinstance(value, bool) else text}`"
 
 
 class LinkSettings:
@@ -228,6 +213,18 @@ class LinkSettings:
             return ""
         found_names, wanted_names = [*map(name, found)], [*map(name, wanted or lacking)]
         return phrase("design-other-standbys", found=listed(found_names), wanted=listed(wanted_names))
+
+
+#: Compares one setting of a designed link with a deployed link, for the filter at a position of the latter.
+Check: TypeAlias = Callable[[Link, Link, int], Mismatch | None]
+
+
+def shown(key: str, value: object) -> str:
+    """Write a setting as a topology file does."""
+    if value is None:
+        return f"no `{key}`"
+    text = f"{value:g}" if isinstance(value, float) else str(value)
+    return f"`{key}: {text.lower() if isinstance(value, bool) else text}`"
 
 
 def lower_limit(

@@ -3,18 +3,8 @@
 Each direction and each filter gives a difference of its own, so that a baseline hides no later one. Their keys join
 those of one mistake: the directions of a connection, a topic that flows the wrong way, and the members of a fleet.
 
-Finds the topics on which a RabbitMQ link may differ from its design.
-
-- No link can carry every exchange, so one without ``topics`` needs to carry only those that the design names.
-- A shovel's queue and a filtering exchange have topics of their own, which the design does not mention.
-
-Finds the subjects in which a NATS link may differ from its design, because JetStream carries the messages.
-
-Compares links by the topics that they pass and the names that they give, for all topics.
-
-For example, a link for ``a/#`` equals two links for ``a`` and ``a/+/#``. It differs from one for ``a/+/#`` alone in the
-topic ``a``. The search takes the topics of each filter, removes those that the other side treats alike, and asks for an
-example of the rest. The methods raise `TooLarge`.
+Links are compared by the topics that they pass and the names that they give, for all topics (see `FilterComparison`).
+`ExchangeTopics` and `JetStreamSubjects` find the topics in which a RabbitMQ or a NATS link may differ from its design.
 """
 
 from __future__ import annotations
@@ -382,7 +372,11 @@ def _keys_of_filters(ends: Ends, entries: Sequence[LinkFilter]) -> Iterator[Hash
 
 
 class ExchangeTopics:
-    """The exchanges of one topology's design. Links of other products have none."""
+    """The exchanges of one topology's design. Links of other products have none.
+
+    - No link can carry every exchange, so one without ``topics`` needs to carry only those that the design names.
+    - A shovel's queue and a filtering exchange have topics of their own, which the design does not mention.
+    """
 
     def __init__(self, sides: Sides) -> None:
         self._sides = sides
@@ -573,7 +567,12 @@ def spelling_of(links: Iterable[Link], syntax: Syntax) -> Hashable:
 
 
 class FilterComparison:
-    """Compares the filters of two lists of one-way links, apart from the topics that an `exempt` filter matches."""
+    """Compares the filters of two lists of one-way links, apart from the topics that an `exempt` filter matches.
+
+    For example, a link for ``a/#`` equals two links for ``a`` and ``a/+/#``. It differs from one for ``a/+/#`` alone in
+    the topic ``a``. The search takes the topics of each filter, removes those that the other side treats alike, and
+    asks for an example of the rest. The methods raise `TooLarge`.
+    """
 
     def __init__(
         self, first: Sequence[Link], second: Sequence[Link], syntax: Syntax, exempt: Sequence[LinkFilter] = ()

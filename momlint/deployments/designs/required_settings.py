@@ -1,9 +1,9 @@
-"""Finds the settings that the design alone lists under ``You must set``. `products` compares them with the files.
-
-Reports the lines of broker files that contradict a setting which the proof of their design needs.
+"""Finds the settings that the proof of a design needs, and reports the lines of broker files that contradict them.
 
 The design alone lists ``persistence true`` under ``You must set``. If a broker's file has no such line, the list keeps
 the setting. If it says ``persistence false``, that line is an error.
+
+`products` compares the settings with the files.
 """
 
 from __future__ import annotations

@@ -4,11 +4,10 @@ An *origin* listens to a subject, and a *source* copies another stream across a 
 proved on the deployed streams. This module finds what that proof cannot: a missing stream, other replicas, a lower
 limit than a link's ``backlog``, and a source that copies more than its link forwards.
 
-Finds the deployed JetStream streams for those of a design. It matches them by place and content, and not by name.
+Streams are matched by place and content, and not by name.
 
-Finds the leaf node connections that must deny a subject, because it has a JetStream origin on each side.
-
-Core NATS would bring a message to both origins, and a source would then deliver it a second time.
+A leaf node connection must deny a subject that has an origin on each side. Otherwise core NATS would bring a message to
+both origins, and a source would then deliver it a second time.
 """
 
 from __future__ import annotations

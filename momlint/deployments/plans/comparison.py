@@ -1,8 +1,6 @@
 """Compares the recorded plan of a folder with the new one, and decides how each difference reaches the brokers.
 
-Defines the items of a plan, and the facts about changing them. `comparison` applies those facts.
-
-A product states each kind once:
+A plan consists of *items*. A product states the facts about changing each kind of item once:
 
     STREAM = Kind("stream", "topics", added=JOB, removed=NOTHING, fields={"replicas": JOB, "max_age": _limit_rule})
 

@@ -3,7 +3,7 @@
 A node imports its definitions when it restarts. That adds objects, and replaces users, policies and links. The job then
 removes the retired ones, and adds replicas. No queue or exchange is ever deleted, and none can change its type.
 
-Records the queues of each ``durable`` route of RabbitMQ, and refuses a change that would leave messages in one.
+`DurableRoutes` records the queues of each ``durable`` route, and refuses a change that would leave messages in one.
 """
 
 from __future__ import annotations
@@ -63,59 +63,6 @@ _ADVICE: Final = (
     "keep its link, or take two steps: wait until that queue is empty, and make this change without `durable` "
     "and with `--allow-loss`; then restore `durable`"
 )
-
-
-def _other_nodes(change: Difference) -> Outcome:
-    """Accept a new node. A removed one is a lost volume, which every product refuses."""
-    # A single node has only the first label of its host in its name, and a node of a cluster has all of them.
-    for old, new in product(change.old["nodes"], change.new["nodes"]):
-        if new.startswith(f"{old}.") and old not in change.new["nodes"]:
-            reason = f"the node `{old}` would become `{new}`, and start without its data"
-            return Outcome(Effect.REFUSED, reason, f"keep it as the only node, or {NEW_FOLDER}")
-    return NOTHING
-
-
-def _other_type(change: Difference) -> Outcome:
-    reason = f"{_queue(change.name)} is a {change.old['type']} queue, and cannot become a {change.new['type']} queue"
-    return Outcome(Effect.REFUSED, reason, f"keep `replicas`, or {NEW_FOLDER}")
-
-
-def _other_reader(change: Difference) -> Outcome:
-    return Outcome(Effect.REFUSED, f"{_queue(change.name)} holds other messages", "choose another name for the queue")
-
-
-def _other_replicas(change: Difference) -> Outcome:
-    if change.new["replicas"] > change.old["replicas"]:
-        return JOB
-    if change.new["type"] != change.old["type"]:
-        return NOTHING
-    kept = counted(change.old["replicas"], "replica")
-    return Outcome(Effect.NOTHING, f"If {_queue(change.name)} already has {kept}, it keeps them.")
-
-
-def _other_limits(change: Difference) -> Outcome:
-    old, new = change.old.get("limits", {}), change.new.get("limits", {})
-    lower = [f"`{key}` {limit}" for key, limit in new.items() if key not in old or limit < old[key]]
-    if not lower:
-        return JOB
-    reason = f"{_queue(change.name)} drops the messages that exceed {' and '.join(lower)}"
-    return Outcome(Effect.LOSS, reason, store=StoreName("queue", name_parts(change.name)[1]))
-
-
-def _queue(name: str) -> str:
-    broker, queue = name_parts(name)
-    return f"the queue `{queue}` at `{broker}`"
-
-
-_NODES: Final = Kind("cluster", "brokers", NOTHING, NOTHING, {"nodes": _other_nodes, _ADDED_NODES: NOTHING})
-_QUEUE_FIELDS: Final[Mapping[str, Rule]] = {
-    "type": _other_type,
-    "reader": _other_reader,
-    "replicas": _other_replicas,
-    "limits": _other_limits,
-    # A queue is only taken over by a link with its destination. The bindings and the links are items of their own.
-    **dict.fromkeys(("topics", "durable", "link", "targets", "exchanges", _ADDITIONS), NOTHING),
-}
 
 
 class BrokerItems:
@@ -189,6 +136,59 @@ class BrokerItems:
             if use.durable and (old is None or is_retired(old)) and topics_overlap(use.topics, topics):
                 return True
         return False
+
+
+def _other_nodes(change: Difference) -> Outcome:
+    """Accept a new node. A removed one is a lost volume, which every product refuses."""
+    # A single node has only the first label of its host in its name, and a node of a cluster has all of them.
+    for old, new in product(change.old["nodes"], change.new["nodes"]):
+        if new.startswith(f"{old}.") and old not in change.new["nodes"]:
+            reason = f"the node `{old}` would become `{new}`, and start without its data"
+            return Outcome(Effect.REFUSED, reason, f"keep it as the only node, or {NEW_FOLDER}")
+    return NOTHING
+
+
+def _other_type(change: Difference) -> Outcome:
+    reason = f"{_queue(change.name)} is a {change.old['type']} queue, and cannot become a {change.new['type']} queue"
+    return Outcome(Effect.REFUSED, reason, f"keep `replicas`, or {NEW_FOLDER}")
+
+
+def _other_reader(change: Difference) -> Outcome:
+    return Outcome(Effect.REFUSED, f"{_queue(change.name)} holds other messages", "choose another name for the queue")
+
+
+def _other_replicas(change: Difference) -> Outcome:
+    if change.new["replicas"] > change.old["replicas"]:
+        return JOB
+    if change.new["type"] != change.old["type"]:
+        return NOTHING
+    kept = counted(change.old["replicas"], "replica")
+    return Outcome(Effect.NOTHING, f"If {_queue(change.name)} already has {kept}, it keeps them.")
+
+
+def _other_limits(change: Difference) -> Outcome:
+    old, new = change.old.get("limits", {}), change.new.get("limits", {})
+    lower = [f"`{key}` {limit}" for key, limit in new.items() if key not in old or limit < old[key]]
+    if not lower:
+        return JOB
+    reason = f"{_queue(change.name)} drops the messages that exceed {' and '.join(lower)}"
+    return Outcome(Effect.LOSS, reason, store=StoreName("queue", name_parts(change.name)[1]))
+
+
+def _queue(name: str) -> str:
+    broker, queue = name_parts(name)
+    return f"the queue `{queue}` at `{broker}`"
+
+
+_NODES: Final = Kind("cluster", "brokers", NOTHING, NOTHING, {"nodes": _other_nodes, _ADDED_NODES: NOTHING})
+_QUEUE_FIELDS: Final[Mapping[str, Rule]] = {
+    "type": _other_type,
+    "reader": _other_reader,
+    "replicas": _other_replicas,
+    "limits": _other_limits,
+    # A queue is only taken over by a link with its destination. The bindings and the links are items of their own.
+    **dict.fromkeys(("topics", "durable", "link", "targets", "exchanges", _ADDITIONS), NOTHING),
+}
 
 
 def added_nodes(earlier: RecordedPlan, broker: str, nodes: Sequence[str]) -> list[str]:

@@ -1,21 +1,17 @@
-"""Locate the secrets in a text: values of secret settings, URL credentials, private keys and password hashes.
+"""Locates the secrets in a text, in any configuration syntax and without parsing it.
 
-Scanning takes linear time: each pattern either consumes the text that it inspects or has a bounded length.
+It finds the values of secret settings and of Kubernetes Secrets, URL credentials, private keys and password hashes. It
+also finds the path and query of webhook URLs, where paging and chat services put their keys.
 
-Locate the values of Kubernetes Secrets in YAML and JSON.
-
-Locate the path and query of webhook URLs, where paging and chat services put their keys.
-
-Find the values of secret settings in any configuration syntax, without parsing the file.
-
-`momlint.findings.masking.scanner` finds candidate names with `SECRET_NAME` and passes them to `SecretSettings.values`,
-which takes three steps for each:
+`scan` finds candidate names with `SECRET_NAME`, and passes them to `SecretSettings.values`. That takes three steps for
+each:
 
 1. `_is_secret` rejects harmless names, such as ``bypass`` or ``password_file``.
 2. `_assigns` checks that a separator joins the name to a value, as in ``password: x`` or ``--password x``.
 3. `_extent` finds where the value ends: at a quote, at the end of the line or after an indented block.
 
-The patterns use possessive quantifiers (``*+``, ``++``) and bounded repeats to keep the scan linear.
+Scanning takes linear time. Each pattern either consumes the text that it inspects, with possessive quantifiers (``*+``,
+``++``), or has a bounded length.
 """
 
 from __future__ import annotations

@@ -1,9 +1,4 @@
-"""Finds the words that a message quotes from input that momlint has not understood.
-
-``Mosquitto has no setting `Zx4heron` `` would print a password that has slipped onto its own line. A message about
-refused or unevaluated input may quote a word of its file only if an excerpt of that file could show it.
-
-Shows only the words that momlint has understood, in a file that is not a topology file.
+"""Shows only the words that momlint has understood, in a file that is not a topology file.
 
 A damaged line or a neutral name hides a password from every pattern, so such a file is masked by default. In
 ``farm1 up=hub code=Zx4heron``, an excerpt shows the keys and the two brokers, and prints ``code=***``.
@@ -15,6 +10,10 @@ A *word* is a run of letters and digits. It is shown if no pattern takes it for 
 - a part of a key, of a variable's name or of a file's name;
 - the first value of a setting that holds a quantity, an address or a name;
 - a slip of a known word that stands beside it in a key, or of a word that the finding offers.
+
+The same holds for messages. ``Mosquitto has no setting `Zx4heron` `` would print a password that has slipped onto its
+own line. A message about refused or unevaluated input may quote a word of its file only if an excerpt of that file
+could show it.
 """
 
 from __future__ import annotations
@@ -81,12 +80,12 @@ _REFERENCES: Final = (
 _JOINED_SECRET: Final = re.compile(r"(?i)(?:password|passwd|secret|token|cookie)[a-z]{3}")
 
 
-def texts_of(finding: Finding | Problem) -> Iterator[str]:
-    """Yield the sentences of a finding."""
-    yield from (finding.message, finding.help, finding.label)
-    yield from (related.message for related in finding.related)
-    if isinstance(finding, Finding):
-        yield from (step.message for step in finding.steps)
+def excerpt_lines(lines: Sequence[str], stated: Collection[str] = ()) -> Sequence[str]:
+    """Return what an excerpt may show of a file. `stated` are the masked texts that the output prints beside it."""
+    masked = mask_lines(lines)
+    if masked.read_words is None:
+        return masked
+    return RemaskedLines(masked, partial(understood_parts, harmless=masked.read_words | words_in(stated)))
 
 
 def unread_quotes(finding: Finding | Problem, files: Sequence[MaskedLines]) -> set[str]:
@@ -101,6 +100,14 @@ def unread_quotes(finding: Finding | Problem, files: Sequence[MaskedLines]) -> s
         if False in shown and True not in shown:
             hidden.add(word)
     return hidden
+
+
+def texts_of(finding: Finding | Problem) -> Iterator[str]:
+    """Yield the sentences of a finding."""
+    yield from (finding.message, finding.help, finding.label)
+    yield from (related.message for related in finding.related)
+    if isinstance(finding, Finding):
+        yield from (step.message for step in finding.steps)
 
 
 def _offered(quotes: Iterable[str]) -> Iterator[str]:
@@ -214,11 +221,3 @@ def _is_misspelt_key(key: str) -> bool:
     if len(words) < 2 or len(unknown) != 1:
         return False
     return any(is_near(unknown[0], known, 1) for known in _known_words())
-
-
-def excerpt_lines(lines: Sequence[str], stated: Collection[str] = ()) -> Sequence[str]:
-    """Return what an excerpt may show of a file. `stated` are the masked texts that the output prints beside it."""
-    masked = mask_lines(lines)
-    if masked.read_words is None:
-        return masked
-    return RemaskedLines(masked, partial(understood_parts, harmless=masked.read_words | words_in(stated)))

@@ -1,1 +1,4 @@
-"""Defines the records of stores, clients and links that the message network and the topology share."""
+"""States the facts about products, stores, clients and links that the message network and the topology share.
+
+Start with `forwarding`, which says how each product forwards messages.
+"""

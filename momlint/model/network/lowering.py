@@ -2,8 +2,6 @@
 
 Each YAML node keeps the position of the setting that it comes from. Later stages therefore treat broker configuration
 and topology files alike.
-
-Creates nodes of the topology language at positions in a broker's configuration file.
 """
 
 from __future__ import annotations

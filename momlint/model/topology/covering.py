@@ -3,12 +3,10 @@
 It picks the comparison of `momlint.model.network.topics` that fits the syntax. A filter in a second syntax, or one that
 follows a rewrite, needs the automata of `momlint.model.bridged.topic_sets`.
 
-Compares Zenoh's key expressions.
-
-``*`` matches one level, ``**`` any number of levels, and ``$*`` any text inside a level. No wildcard matches a level
-that starts with ``@``. A topology may also write MQTT's ``+`` for ``*``, and a final ``#`` for ``**``.
-
-The algebra of `momlint.model.network.topics` has neither wildcards inside a level nor levels that wildcards skip.
+Zenoh's key expressions have their own comparison here, because that algebra has neither wildcards inside a level nor
+levels that wildcards skip. ``*`` matches one level, ``**`` any number of levels, and ``$*`` any text inside a level. No
+wildcard matches a level that starts with ``@``. A topology may also write MQTT's ``+`` for ``*``, and a final ``#`` for
+``**``.
 """
 
 from __future__ import annotations
@@ -44,18 +42,6 @@ _ANY_TEXT: Final = "$*"
 _VERBATIM: Final = "@"
 
 
-def is_impossible(text: str, facts: TopicSyntax) -> bool:
-    """Return whether a NATS subject or a Kafka topic cannot have this name, or match it as a filter."""
-    if facts.refuses_blanks:
-        return _INVALID_SUBJECT.search(text) is not None
-    return not (facts.has_levels or expression_in(text) or _KAFKA_FILTER.fullmatch(text))
-
-
-def is_filter(text: str, syntax: KeySyntax) -> bool:
-    """Return whether a key is a valid filter with a wildcard. Any other key is a label or one topic."""
-    return has_wildcards(text, syntax) and misplaced_wildcard(text, syntax) is None
-
-
 def covers(wide: str, narrow: str, syntax: KeySyntax) -> bool:
     """Return whether a key equals a topic or filter, or is a filter that matches all its topics."""
     if wide == narrow or not is_filter(wide, syntax):
@@ -88,6 +74,18 @@ def overlap(key: str, other: str, syntax: KeySyntax) -> bool:
     if facts.has_regex and (expression_in(key) is not None or expression_in(other) is not None):
         return _expressions_overlap(as_expression(key), as_expression(other))
     return may_meet([_words(key, facts)], [_words(other, facts)])
+
+
+def is_impossible(text: str, facts: TopicSyntax) -> bool:
+    """Return whether a NATS subject or a Kafka topic cannot have this name, or match it as a filter."""
+    if facts.refuses_blanks:
+        return _INVALID_SUBJECT.search(text) is not None
+    return not (facts.has_levels or expression_in(text) or _KAFKA_FILTER.fullmatch(text))
+
+
+def is_filter(text: str, syntax: KeySyntax) -> bool:
+    """Return whether a key is a valid filter with a wildcard. Any other key is a label or one topic."""
+    return has_wildcards(text, syntax) and misplaced_wildcard(text, syntax) is None
 
 
 def common_filters(key: str, other: str, syntax: Syntax) -> list[str]:

@@ -1,11 +1,10 @@
-"""MOM205: reports an entry or a key that selects nothing to check.
+"""MOM205: reports a requirement that checks nothing.
+
+Such a requirement is an entry or a key that selects nothing, a key without a value, or a list of filters that only
+denies.
 
 A written entry is empty only if all its matches are. Expansion calls `empty_requirement` for an entry that leaves no
 match at all. A check calls `find_empty_requirements` for the others, which do not stop commands such as ``plan``.
-
-MOM205: reports a requirement without a value, and a list of filters that only denies.
-
-It reads the files as they are written, because an empty cell of a table leaves a key empty on purpose.
 """
 
 from __future__ import annotations
@@ -68,6 +67,31 @@ def find_empty_requirements(
         alone = replace(topology, topics=level.topics, tolerate=level.tolerate, subscriptions=subscriptions)
         of_tolerate += _empty_tolerance(alone, has_configuration=has_configuration)
     yield from of_tolerate or _empty_takeover(topology, may_lose)
+
+
+def find_empty_values(loaded: LoadedTopology) -> Iterator[Draft]:
+    """Yield the findings in the topology files of a resolved topology.
+
+    It reads the files as they are written, because an empty cell of a table leaves a key empty on purpose.
+    """
+    assert loaded.topology is not None
+    refused = {(problem.file, problem.span) for problem in loaded.problems}
+    for number, (source, document) in enumerate(loaded.documents):
+        if source.file in loaded.kinds:
+            continue
+        for path, key, help_ in _keys_without_value(document):
+            if (source.file, key.span) not in refused:
+                place = Place(number, path, "key", setting=(source.file, key.span))
+                yield empty_requirement(place, key.text, phrase("without-value"), help_)
+        for index, link in enumerate(_items(document.find(("links",)))):
+            if (filters := _denying_key(link)) is None:
+                continue
+            syntax = _value(link, "syntax")
+            written = syntax.text if isinstance(syntax, ScalarNode) else loaded.topology.syntax
+            all_topics = next((facts.rest for name, facts in SYNTAXES.items() if name == written), "#")
+            place = Place(number, ("links", index, "topics"), "key", setting=(source.file, filters.span))
+            help_ = f'to pass all other topics, add `"{all_topics}"` as the last filter; or add the filters to pass'
+            yield Draft("MOM205", place, phrase("only-denies"), help_)
 
 
 def _at_key(entry: Place, key: str, why: str, help_: str) -> Draft:
@@ -215,28 +239,6 @@ def _empty_takeover(topology: Topology, may_lose: Callable[[int], bool]) -> Iter
             )
         place = topology.section_places["failures.takeover"]
         yield report(place, "takeover", phrase("takeover-never-applies"), help_)
-
-
-def find_empty_values(loaded: LoadedTopology) -> Iterator[Draft]:
-    """Yield the findings in the topology files of a resolved topology."""
-    assert loaded.topology is not None
-    refused = {(problem.file, problem.span) for problem in loaded.problems}
-    for number, (source, document) in enumerate(loaded.documents):
-        if source.file in loaded.kinds:
-            continue
-        for path, key, help_ in _keys_without_value(document):
-            if (source.file, key.span) not in refused:
-                place = Place(number, path, "key", setting=(source.file, key.span))
-                yield empty_requirement(place, key.text, phrase("without-value"), help_)
-        for index, link in enumerate(_items(document.find(("links",)))):
-            if (filters := _denying_key(link)) is None:
-                continue
-            syntax = _value(link, "syntax")
-            written = syntax.text if isinstance(syntax, ScalarNode) else loaded.topology.syntax
-            all_topics = next((facts.rest for name, facts in SYNTAXES.items() if name == written), "#")
-            place = Place(number, ("links", index, "topics"), "key", setting=(source.file, filters.span))
-            help_ = f'to pass all other topics, add `"{all_topics}"` as the last filter; or add the filters to pass'
-            yield Draft("MOM205", place, phrase("only-denies"), help_)
 
 
 def _keys_without_value(document: Document) -> Iterator[tuple[tuple[str, ...], ScalarNode, str]]:

@@ -1,6 +1,4 @@
-"""Follows the messages that a RabbitMQ design publishes straight to a queue, through the default exchange.
-
-Reads the topics of a RabbitMQ design as exchanges, routing keys and queues.
+"""Reads the topics of a RabbitMQ design as exchanges, routing keys and queues.
 
 | Topic                | Exchange             | Routing key                |
 |----------------------|----------------------|----------------------------|
@@ -8,6 +6,8 @@ Reads the topics of a RabbitMQ design as exchanges, routing keys and queues.
 | ``amq.topic.eu.#``   | ``amq.topic``        | ``eu.#``                   |
 | ``amq.default.jobs`` | The default exchange | ``jobs``, which is a queue |
 | ``*.eu``             | Each of the design's | ``eu``                     |
+
+`reached_queues` follows the messages that a design publishes straight to a queue, through the default exchange.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
-"""Writes a topology file with its includes merged and its short forms expanded, for ``render --to yaml``.
+"""Prepares a topology for export: expands it to the long form, and removes its secrets.
 
-Removes the secrets from a topology before it is exported.
+`long_form` merges the includes and expands the short forms, for ``render --to yaml``.
 """
 
 from __future__ import annotations
@@ -29,15 +29,6 @@ if TYPE_CHECKING:
 _NESTED = ("routing", "failures", "pubsub", "simulation")
 
 
-class _Line:
-    """A value that is written on one line, or a collection of `children` with a line for each."""
-
-    def __init__(self, place: Place, value: Any = None) -> None:
-        self.place = place
-        self.value = value
-        self.children: dict[str | int, _Line] = {}
-
-
 def long_form(loaded: LoadedTopology, quote: Callable[[str], str]) -> str:
     """Return the YAML of a topology file. `quote` formats a name as YAML.
 
@@ -58,6 +49,38 @@ def long_form(loaded: LoadedTopology, quote: Callable[[str], str]) -> str:
     for number, checked in documents:
         _merge(root, _plain_document(loaded, number, checked), checked, Place(number, ()))
     return "".join(f"{line}\n" for line in _lines(loaded, root, "", quote))
+
+
+def masked_topology(topology: Topology) -> Topology:
+    """Return a topology without secrets in its texts.
+
+    Masking the export instead would be too late, because a model makes identifiers of the names.
+    """
+    brokers = []
+    for broker, name in zip(topology.brokers, masked_names(broker.id for broker in topology.brokers), strict=True):
+        address, site = broker.address and mask(broker.address), broker.site and mask(broker.site)
+        brokers.append(replace(broker, id=name, address=address, site=site, zone=broker.zone and mask(broker.zone)))
+    links = zip(topology.links, masked_names(link.id for link in topology.links), strict=True)
+    topics = zip(topology.topics, masked_names(topic.name for topic in topology.topics), strict=True)
+    colours = zip(topology.colours, masked_names(colour.name for colour in topology.colours), strict=True)
+    return replace(
+        topology,
+        name=mask(topology.name),
+        brokers=tuple(brokers),
+        links=tuple(link if link.id == name else replace(link, id=name) for link, name in links),
+        topics=tuple(replace(topic, name=name) for topic, name in topics),
+        colours=tuple(replace(colour, name=name) for colour, name in colours),
+        specs=tuple(replace(spec, name=spec.name and mask(spec.name), text=mask(spec.text)) for spec in topology.specs),
+    )
+
+
+class _Line:
+    """A value that is written on one line, or a collection of `children` with a line for each."""
+
+    def __init__(self, place: Place, value: Any = None) -> None:
+        self.place = place
+        self.value = value
+        self.children: dict[str | int, _Line] = {}
 
 
 def _plain(value: Any) -> Any:
@@ -198,26 +221,3 @@ def masked_names(names: Iterable[str]) -> list[str]:
         taken.add(result)
         results.append(result)
     return results
-
-
-def masked_topology(topology: Topology) -> Topology:
-    """Return a topology without secrets in its texts.
-
-    Masking the export instead would be too late, because a model makes identifiers of the names.
-    """
-    brokers = []
-    for broker, name in zip(topology.brokers, masked_names(broker.id for broker in topology.brokers), strict=True):
-        address, site = broker.address and mask(broker.address), broker.site and mask(broker.site)
-        brokers.append(replace(broker, id=name, address=address, site=site, zone=broker.zone and mask(broker.zone)))
-    links = zip(topology.links, masked_names(link.id for link in topology.links), strict=True)
-    topics = zip(topology.topics, masked_names(topic.name for topic in topology.topics), strict=True)
-    colours = zip(topology.colours, masked_names(colour.name for colour in topology.colours), strict=True)
-    return replace(
-        topology,
-        name=mask(topology.name),
-        brokers=tuple(brokers),
-        links=tuple(link if link.id == name else replace(link, id=name) for link, name in links),
-        topics=tuple(replace(topic, name=name) for topic, name in topics),
-        colours=tuple(replace(colour, name=name) for colour, name in colours),
-        specs=tuple(replace(spec, name=spec.name and mask(spec.name), text=mask(spec.text)) for spec in topology.specs),
-    )

@@ -6,7 +6,7 @@ documents are then ``main.yaml``, the first site, ``hubs.yaml`` and the other si
 A file that cannot be read might have declared any name. Every section then counts as *lost*, so that the missing names
 get no findings of their own.
 
-Combines the includes that have the same mistake into one finding.
+Includes that have the same mistake share one finding.
 """
 
 from __future__ import annotations

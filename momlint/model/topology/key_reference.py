@@ -1,8 +1,7 @@
-"""Looks up a key of the topology file in the JSON Schema, and shows it in an example.
+"""Describes each key of the topology file, for ``explain``, the editors and the key reference.
 
-Puts the meaning and the values of a key into words, from its JSON Schema.
-
-Gives an example of each key of the topology file. It extends the examples that the help of an error shows.
+The meaning and the values of a key come from the JSON Schema. Its example comes from the tables here, which extend the
+examples that the help of an error shows.
 """
 
 from __future__ import annotations
@@ -288,12 +287,6 @@ class TopologyKey(NamedTuple):
 
 
 @cache
-def _models() -> dict[str, dict[str, Any]]:
-    schema = json_schema()
-    return {"": schema, **schema["$defs"]}
-
-
-@cache
 def all_keys() -> tuple[TopologyKey, ...]:
     """Return every key, with those of the common sections first."""
     return tuple(TopologyKey(model, name) for model in SECTIONS for name in _models()[model]["properties"])
@@ -308,6 +301,12 @@ def find_keys(path: str) -> list[TopologyKey]:
         for parent in parents:
             found += (child for child in parent.children() if child.name == name)
     return list(dict.fromkeys(found))
+
+
+@cache
+def _models() -> dict[str, dict[str, Any]]:
+    schema = json_schema()
+    return {"": schema, **schema["$defs"]}
 
 
 def _in_words(name: str) -> str:

@@ -1,9 +1,8 @@
-"""Computes the digest by which a written folder recognises that its design has changed.
+"""Reads the includes and tables that a topology file names, without expanding or resolving it.
 
-The digest covers the values in a document, in its includes and in its tables. It is the same after a change of the
-comments, layout, quotes, line ends or order of keys, and in every release.
-
-Reads the files that a topology file names, without expanding or resolving it.
+A written folder recognises by a digest of these files that its design has changed. The digest covers the values in a
+document, in its includes and in its tables. It is the same after a change of the comments, layout, quotes, line ends or
+order of keys, and in every release.
 """
 
 from __future__ import annotations
@@ -31,6 +30,31 @@ from momlint.source.yaml_nodes import MappingNode, Node, ScalarNode
 
 #: These keys only steer `check`, and change no written file.
 _OF_CHECKS: Final = frozenset({"deployment", "design", "ignore", "changes"})
+
+
+def read_named_files(source: Source, access: Access) -> bool:
+    """Read the includes, rows and messages of each document through `access`.
+
+    Return False if a document also needs broker configuration or local recovery tables.
+    """
+    files, is_complete = IncludedFiles(access, None, None), True
+    for number, document in enumerate(filled_documents(source)):
+        loader = Loader(source, number, document, files)
+        with collector_paused():
+            DocumentReader(loader.loaded, files).add(source, document)
+        is_complete &= not loader.is_manifest()
+        for (part, _), checked in zip(loader.loaded.documents, loader.checked, strict=True):
+            folder = directory(part.file)
+            for _, entry in entries_with_tables(checked):
+                if isinstance(entry.for_each, str):
+                    with suppress(OSError, ValueError):  # Loading the topology reports the error.
+                        path = join(folder, entry.for_each)
+                        for file in files_of_table(path, access):
+                            access.read(file)
+            recovery = checked.model and checked.model.failures and checked.model.failures.recovery
+            if isinstance(recovery, RecoveryFileEntry):
+                is_complete &= is_address(join(folder, recovery.file))
+    return is_complete
 
 
 def digest_of_design(loaded: LoadedTopology) -> str:
@@ -123,28 +147,3 @@ def includes_and_tables(source: Source, access: Access) -> list[str] | None:
                     names += path.rstrip("/"), *files_of_table(path, access)
         names += (included.file for included in loader.loaded.sources)
     return names
-
-
-def read_named_files(source: Source, access: Access) -> bool:
-    """Read the includes, rows and messages of each document through `access`.
-
-    Return False if a document also needs broker configuration or local recovery tables.
-    """
-    files, is_complete = IncludedFiles(access, None, None), True
-    for number, document in enumerate(filled_documents(source)):
-        loader = Loader(source, number, document, files)
-        with collector_paused():
-            DocumentReader(loader.loaded, files).add(source, document)
-        is_complete &= not loader.is_manifest()
-        for (part, _), checked in zip(loader.loaded.documents, loader.checked, strict=True):
-            folder = directory(part.file)
-            for _, entry in entries_with_tables(checked):
-                if isinstance(entry.for_each, str):
-                    with suppress(OSError, ValueError):  # Loading the topology reports the error.
-                        path = join(folder, entry.for_each)
-                        for file in files_of_table(path, access):
-                            access.read(file)
-            recovery = checked.model and checked.model.failures and checked.model.failures.recovery
-            if isinstance(recovery, RecoveryFileEntry):
-                is_complete &= is_address(join(folder, recovery.file))
-    return is_complete

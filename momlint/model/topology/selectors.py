@@ -1,11 +1,7 @@
-"""Selects brokers by name, by pattern or by attribute.
+"""Selects brokers by name, by pattern or by attribute. Start with `BrokerIndex`.
 
-Reads the variables of a pattern from a name, with the values that ``for_each`` has declared.
-
-``hub-{r}-*`` has two *readings* of ``hub-eu-west-1``: ``r`` is ``eu`` or ``eu-west``. A broker's declared value decides
-between them, if the pattern matches with it.
-
-Translates the patterns of shells and regular expressions, such as ``QM[12]`` and ``!edge-*``, into selectors.
+The patterns of shells and regular expressions, such as ``QM[12]`` and ``!edge-*``, are not selectors.
+`foreign_pattern_advice` translates them.
 """
 
 from __future__ import annotations
@@ -242,7 +238,11 @@ class BrokerIndex:
 
 
 class DeclaredValues:
-    """The values that ``for_each`` gave each broker. In each method, `text` is the broker's name, site or tag."""
+    """The values that ``for_each`` gave each broker. In each method, `text` is the broker's name, site or tag.
+
+    ``hub-{r}-*`` has two *readings* of ``hub-eu-west-1``: ``r`` is ``eu`` or ``eu-west``. A broker's declared value
+    decides between them, if the pattern matches with it.
+    """
 
     def __init__(self, by_broker: Mapping[str, Bindings]) -> None:
         self._by_broker = by_broker

@@ -7,10 +7,7 @@ It writes in three steps, so that it can be interrupted at any time and then rep
 2. The files are replaced and removed.
 3. The list loses the old digests.
 
-Finds the lines that an owner has edited in a written file, although the list has only the digest of the original.
-
-The edited file differs from the new one by the owner's changes and by those of the design. Undoing exactly the owner's
-gives the original, so its digest tells the two kinds apart.
+`find_edits` finds the lines that an owner has edited, although the list has only the digest of the original.
 """
 
 from __future__ import annotations
@@ -36,27 +33,6 @@ _ADVICE: Final = "write to another folder with `-o`, and compare the two"
 #: The search for the owner's changes hashes at most this many bytes, and tries at most that many sets.
 _MAX_BYTES: Final = 200_000_000
 _MAX_TRIES: Final = 20_000
-
-
-@dataclass(slots=True)
-class Update:
-    """What a run does to a folder. Each path is relative to it."""
-
-    #: The content that each replaced file has now, or None for a new file.
-    written: dict[str, bytes | None] = field(default_factory=dict)
-    #: The content of each file that the design no longer needs.
-    removed: dict[str, bytes] = field(default_factory=dict)
-    #: The edited files that stay: those whose part of the design is the same, and those that it no longer needs.
-    kept: list[str] = field(default_factory=list)
-    abandoned: list[str] = field(default_factory=list)
-
-
-class Conflicts(Exception):
-    """A run would replace what momlint did not write. `edited` has the present content of each edited file."""
-
-    def __init__(self, edited: Mapping[str, bytes], foreign: Sequence[str]) -> None:
-        super().__init__([*edited, *foreign])
-        self.edited, self.foreign = edited, foreign
 
 
 class Folder:
@@ -214,6 +190,27 @@ class Folder:
         return os.path.join(self.path, *path.split("/"))
 
 
+@dataclass(slots=True)
+class Update:
+    """What a run does to a folder. Each path is relative to it."""
+
+    #: The content that each replaced file has now, or None for a new file.
+    written: dict[str, bytes | None] = field(default_factory=dict)
+    #: The content of each file that the design no longer needs.
+    removed: dict[str, bytes] = field(default_factory=dict)
+    #: The edited files that stay: those whose part of the design is the same, and those that it no longer needs.
+    kept: list[str] = field(default_factory=list)
+    abandoned: list[str] = field(default_factory=list)
+
+
+class Conflicts(Exception):
+    """A run would replace what momlint did not write. `edited` has the present content of each edited file."""
+
+    def __init__(self, edited: Mapping[str, bytes], foreign: Sequence[str]) -> None:
+        super().__init__([*edited, *foreign])
+        self.edited, self.foreign = edited, foreign
+
+
 def _with_lf(content: bytes) -> bytes:
     return content.replace(b"\r\n", b"\n")
 
@@ -240,7 +237,11 @@ class Edits(NamedTuple):
 
 
 def find_edits(present: bytes, new: bytes, original_digests: Collection[str]) -> Edits:
-    """Return the owner's changes in the `present` content of a file, whose next content would be `new`."""
+    """Return the owner's changes in the `present` content of a file, whose next content would be `new`.
+
+    The edited file differs from the new one by the owner's changes and by those of the design. Undoing exactly the
+    owner's gives the original, so its digest tells the two kinds apart.
+    """
     lines = present.splitlines(keepends=True)
     changes = [*_changes(lines, new.splitlines(keepends=True))]
     subsets = chain.from_iterable(combinations(changes, size) for size in range(1, len(changes) + 1))

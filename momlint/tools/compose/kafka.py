@@ -3,7 +3,7 @@
 Each cluster gets a folder with the ``server.properties`` of its servers, and the plan of its topics and ACLs. A job
 applies it once all brokers are up. Each flow has its own file in ``mirrors/``, and its workers start last.
 
-Reads the plan of a Kafka folder of release 0.11 from its files. Those brokers have no ACLs.
+A folder of release 0.11 records no plan, so `plan_of_files` reads it from the files. Those brokers have no ACLs.
 """
 
 from __future__ import annotations

@@ -4,7 +4,8 @@ Links and applications have a listener each. That of the links replaces each cli
 can take the session of another. Applications choose their client ids, so their listener must refuse every link. It
 therefore trusts two self-signed certificates, and not the project's authority.
 
-Finds the items of a Mosquitto folder that release 0.11 has written. Its unedited files have one fixed form.
+A folder of release 0.11 records no plan, so `plan_of_files` reads it from the files. Unless they were edited, they have
+one fixed form.
 """
 
 from __future__ import annotations
@@ -62,21 +63,6 @@ _BRIDGE_LIST: Final = "bridges.txt"
 _OPERATOR: Final = Certificate(OPERATOR, is_self_signed=True)
 
 
-class _PrintedLine(NamedTuple):
-    """The fields of a ``topic`` line."""
-
-    pattern: str
-    direction: str
-    qos: int
-    local_prefix: str
-    remote_prefix: str
-
-    def value(self) -> str:
-        """Return the line without its key."""
-        prefixes = (self.local_prefix, self.remote_prefix) if self.local_prefix or self.remote_prefix else ()
-        return " ".join(word or '""' for word in (self.pattern, self.direction, str(self.qos), *prefixes))
-
-
 def project(design: Design, numbers: Numbers) -> Project:
     """Return the services and files of a design. Raises `Refused` and `TooLarge`."""
     plan = mosquitto_plan(design)
@@ -130,6 +116,21 @@ def project(design: Design, numbers: Numbers) -> Project:
         result.clients.append(_client(_OPERATOR))
         _add_waiting_job(result, own)
     return result
+
+
+class _PrintedLine(NamedTuple):
+    """The fields of a ``topic`` line."""
+
+    pattern: str
+    direction: str
+    qos: int
+    local_prefix: str
+    remote_prefix: str
+
+    def value(self) -> str:
+        """Return the line without its key."""
+        prefixes = (self.local_prefix, self.remote_prefix) if self.local_prefix or self.remote_prefix else ()
+        return " ".join(word or '""' for word in (self.pattern, self.direction, str(self.qos), *prefixes))
 
 
 class _Secrets(NamedTuple):

@@ -1,8 +1,8 @@
 """Prints the plan of a NATS design: a configuration file for each server, the streams, and the jobs of the start.
 
-Prints the two jobs of a NATS project. The first applies the streams, and the second waits for the links.
+The first job applies the streams, and the second waits for the links.
 
-Reads the streams and domains from the NATS files of release 0.11, whose list has no plan.
+A folder of release 0.11 records no plan, so `plan_of_files` reads its streams and domains from the files.
 """
 
 from __future__ import annotations
@@ -77,6 +77,14 @@ _CONTEXT_FILE: Final = "context.json"
 _CREATION_SCRIPT, _STREAM_LIST, _LINK_LIST = "create-streams.sh", "streams.txt", "links.txt"
 
 
+def project(design: Design, numbers: Numbers) -> Project:
+    """Return the services and files of a design. Raises `Refused` and `TooLarge`."""
+    plan = NatsPlan(design)
+    if refusals := [*dict.fromkeys(nats_refusals(plan))]:
+        raise Refused(refusals)
+    return _Printer(plan, numbers).project
+
+
 class _Right(NamedTuple):
     """The ``publish`` or ``subscribe`` permission of a leaf node's user."""
 
@@ -118,14 +126,6 @@ class _ServerFile(NamedTuple):
     routes: Sequence[str]
     users: Sequence[_User]
     remotes: Sequence[_Remote]
-
-
-def project(design: Design, numbers: Numbers) -> Project:
-    """Return the services and files of a design. Raises `Refused` and `TooLarge`."""
-    plan = NatsPlan(design)
-    if refusals := [*dict.fromkeys(nats_refusals(plan))]:
-        raise Refused(refusals)
-    return _Printer(plan, numbers).project
 
 
 class _Printer:

@@ -1,9 +1,8 @@
 """Prints a design as the files of a Compose project.
 
-Gives each service a digest of the files that it mounts.
-
-Compose recreates a service only if its definition changes. A label with that digest is a part of the definition, so a
-changed file restarts exactly the services that read it.
+Each service gets a label with a digest of the files that it mounts. Compose recreates a service only if its definition
+changes, and the label is a part of that definition. A changed file therefore restarts exactly the services that read
+it.
 """
 
 from __future__ import annotations
@@ -49,11 +48,6 @@ from momlint.tools.compose.text import literal, rendered, yaml_text
 _USUAL_NAME: Final = "topology"
 
 
-def product_module(design: Design) -> ModuleType:
-    """Return the module that prints the product of a design."""
-    return importlib.import_module(f"momlint.tools.compose.{design.topology.product}")
-
-
 def printed(design: Design, numbers: Numbers) -> Project:
     """Return the services of a design, and its files except ``compose.yaml``. Raises `Refused` and `TooLarge`."""
     if refusals := [*_secret_refusals(design)] or [*host_refusals(design)]:
@@ -79,6 +73,11 @@ def completed(project: Project, name: str, folder_files: Mapping[str, bytes]) ->
         literal=literal,
     )
     return replace(project, services=services, files=project.files | {COMPOSE_FILE: text})
+
+
+def product_module(design: Design) -> ModuleType:
+    """Return the module that prints the product of a design."""
+    return importlib.import_module(f"momlint.tools.compose.{design.topology.product}")
 
 
 def _waiting_service(services: Sequence[Service]) -> Service:

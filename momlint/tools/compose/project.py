@@ -1,10 +1,10 @@
-"""Gives servers their node ids and published ports. A server keeps them in every later run.
+"""Defines a Compose project, which the module of each product fills from its plan.
 
-Chooses the topic of the printed command that publishes a message.
+The products also share three choices:
 
-Lets a broker start after the first address of its link, so that the link does not begin at a standby.
-
-Defines a Compose project, which the module of each product fills from its plan.
+- `Numbers` gives servers their node ids and published ports. A server keeps them in every later run.
+- `start_order` starts a broker after the first address of its link, so that the link does not begin at a standby.
+- `published_filters` chooses the topic of the printed command that publishes a message.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
 """Prints the plan of a RabbitMQ design. The nodes of a broker share a folder, a certificate, a cookie and a job.
 
-Reads the plan of a RabbitMQ folder of release 0.11 from its files, because a list of format 1 records none.
+The objects of a broker go into its ``definitions.json``.
 
-Prints the objects of a RabbitMQ broker for its ``definitions.json``.
+A folder of release 0.11 has a list of format 1, which records no plan. `plan_of_files` reads the plan from the files.
 """
 
 from __future__ import annotations

@@ -1,10 +1,8 @@
 """Decides what a run of ``render`` will put into a folder, and what that changes on its brokers. It writes nothing.
 
-Finds the plan that a folder's brokers may run. A list of format 1 has none, so the folder's files supply it.
-
-Says in a few sentences what the next start does to the running brokers.
-
-States the items that every product has: its services, its volumes and the promises of the design.
+`earlier_plan` finds the plan that the brokers may run. A list of format 1 has none, so the folder's files supply it.
+Besides the items of its product, every plan has services, volumes and the promises of the design. `next_start` says in
+a few sentences what the next start does to the running brokers.
 """
 
 from __future__ import annotations
@@ -66,14 +64,6 @@ PROJECT: Final = Kind("project", "routing", NOTHING, NOTHING)
 SERVICE: Final = Kind("service", "brokers", RESTART, RESTART, {"digest": RESTART})
 
 
-class Edited(Exception):
-    """The files of a project would replace what momlint did not write."""
-
-    def __init__(self, conflicts: Conflicts, project: Project) -> None:
-        super().__init__(conflicts)
-        self.conflicts, self.project = conflicts, project
-
-
 class Rendering(NamedTuple):
     """A project with the `contents` of its written files. `of_owner` has the other files that stay in its folder."""
 
@@ -133,6 +123,14 @@ def rendering_of(design: Design, folder: Folder, max_bytes: int, *, allows_loss:
         files={file: digest(content) for file, content in contents.items()},
     )
     return Rendering(project, contents, of_owner, update, changes, new_list)
+
+
+class Edited(Exception):
+    """The files of a project would replace what momlint did not write."""
+
+    def __init__(self, conflicts: Conflicts, project: Project) -> None:
+        super().__init__(conflicts)
+        self.conflicts, self.project = conflicts, project
 
 
 def _encoded(files: Mapping[str, str]) -> dict[str, bytes]:

@@ -1,4 +1,4 @@
-"""Finds the files that ``secrets/`` lacks, and writes them. No other file of the project depends on their content.
+"""Makes the keys, certificates and random values that ``secrets/`` lacks, and writes them.
 
     secrets/                   mode 0700, so only its owner gets to anything below it
       authority/ca.pem         the key and the certificate of the authority, which no container mounts
@@ -10,7 +10,8 @@
 
 No key is ever removed, because it may be the owner's, and a running broker may still need it.
 
-Makes the keys and certificates of a project. Each pair is one PEM file: a PKCS #8 key, and then its certificate.
+A key and its certificate share one PEM file, with the PKCS #8 key first. No other file of the project depends on the
+content of a secret.
 """
 
 from __future__ import annotations

@@ -1,15 +1,10 @@
-"""Find each client of an old version in the new version, and collect what it gains and loses, for ``momlint diff``.
+"""Finds each client of an old version in the new version, and collects what it gains and loses, for ``momlint diff``.
 
-This module pairs the old and new hops. Then `momlint.tools.diff.clients` compares their settings and rights, and
-`momlint.tools.diff.clients` compares the messages that links bring to them.
+`ClientReview` pairs the old and new hops. `HopComparison` and `RightsComparison` compare the connection, the names and
+the rights of one pair. A *name* is a topic, queue, exchange or group in the client's settings.
 
-Compares the connection, the names and the rights of one client in two versions.
-
-A *name* is a topic, queue, exchange or group in the client's settings.
-
-Report the topics that stop or start reaching a client because a link changed, for ``momlint diff``.
-
-The analyser finds the topics. This module explains one example message in both versions, to find the line to report.
+`DeliveryComparison` reports the topics that stop or start reaching a client because a link changed. The analyser finds
+those topics. One example message is then explained in both versions, to find the line to report.
 """
 
 from __future__ import annotations
@@ -49,16 +44,6 @@ WorkingLinks: TypeAlias = Callable[[OpenedTopology], ResolvedTopology]
 _DIRECTIONS: tuple[Direction, ...] = ("reads", "writes")
 
 _NO_LINK = "no link forwards the messages"
-
-
-class _Pair(NamedTuple):
-    """Two versions of a bridged topology. `renamed` maps old broker names to new ones."""
-
-    old: OpenedTopology
-    new: OpenedTopology
-    renamed: Mapping[str, str]
-    comparison: VersionComparison
-    hops: Sequence[tuple[ClientHop, ClientHop]]
 
 
 class ClientReview:
@@ -127,6 +112,16 @@ class ClientReview:
             working = VersionComparison(old_working, new_working, renamed)
         staying = [(before, after) for before, after in hops if renamed.get(before.node) == after.node]
         yield from DeliveryComparison(old, new, declared, requirements).changes(working, staying)
+
+
+class _Pair(NamedTuple):
+    """Two versions of a bridged topology. `renamed` maps old broker names to new ones."""
+
+    old: OpenedTopology
+    new: OpenedTopology
+    renamed: Mapping[str, str]
+    comparison: VersionComparison
+    hops: Sequence[tuple[ClientHop, ClientHop]]
 
 
 def _matched_hops(

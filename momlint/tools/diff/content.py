@@ -1,13 +1,11 @@
-"""Compare two versions of a topology whose links select messages by their content, such as SNS filter policies.
+"""Compares two versions of a topology whose links select messages by their content, such as SNS filter policies.
 
 For each source and destination, `content_changes` searches for an example message that only one version delivers. An
 `Example` with an empty message means that none was found. If it is also not certain, the comparison is undecided.
 
-Find the filter values that each destination gains or loses between two versions, for ``momlint diff``.
-
-For example, removing ``"refund"`` from an SNS filter policy makes the queue behind it lose that value. A *sample* is a
-message that is built from one value of a filter. Each sample is sent through both versions. `ends` is the pair of
-brokers that a link connects.
+`value_changes` finds the filter values that each destination gains or loses. For example, removing ``"refund"`` from an
+SNS filter policy makes the queue behind it lose that value. A *sample* is a message that is built from one value of a
+filter. Each sample is sent through both versions. `ends` is the pair of brokers that a link connects.
 """
 
 from __future__ import annotations
@@ -54,6 +52,22 @@ def content_changes(
             if Example("", is_certain=False) in examples.values():
                 ends = f"from `{names.shown(source)}` to `{names.shown(goal)}`"
                 undecided.append(f"messages {ends}: a filter reads content that is unknown")
+
+
+def value_changes(old: OpenedTopology | None, new: OpenedTopology | None) -> Iterator[ValueChange]:
+    """Yield the values that either version lists in a filter, and that reach a destination in only one of them."""
+    before, after = _Version(old, is_old=True), _Version(new, is_old=False)
+    for ends in sorted({*before.links, *after.links}):
+        if before.filters(ends) == after.filters(ends):
+            continue
+        changes: dict[ValueChange, None] = {}
+        olds, news = before.samples(ends), after.samples(ends)
+        for sample in olds | news:
+            if sample.values and not (sample in olds and sample in news):
+                changes |= dict.fromkeys(_changes("lost", sample, ends, before, after))
+                changes |= dict.fromkeys(_changes("gained", sample, ends, after, before))
+        literal = {change._replace(is_example=True) for change in changes if not change.is_example}
+        yield from (change for change in changes if change not in literal)
 
 
 def message_changes(
@@ -223,22 +237,6 @@ class _Version:
 class _Rejection(NamedTuple):
     link: Link
     fields: tuple[str, ...]
-
-
-def value_changes(old: OpenedTopology | None, new: OpenedTopology | None) -> Iterator[ValueChange]:
-    """Yield the values that either version lists in a filter, and that reach a destination in only one of them."""
-    before, after = _Version(old, is_old=True), _Version(new, is_old=False)
-    for ends in sorted({*before.links, *after.links}):
-        if before.filters(ends) == after.filters(ends):
-            continue
-        changes: dict[ValueChange, None] = {}
-        olds, news = before.samples(ends), after.samples(ends)
-        for sample in olds | news:
-            if sample.values and not (sample in olds and sample in news):
-                changes |= dict.fromkeys(_changes("lost", sample, ends, before, after))
-                changes |= dict.fromkeys(_changes("gained", sample, ends, after, before))
-        literal = {change._replace(is_example=True) for change in changes if not change.is_example}
-        yield from (change for change in changes if change not in literal)
 
 
 def _changes(

@@ -1,6 +1,6 @@
-"""Lists what a change does to the entries of a topology file: its brokers, its links and its promises.
+"""Lists what a change does to the entries of a topology file: its brokers, links, promises and backlogs.
 
-Lists the changes of ``max_outage``, ``rate`` and ``backlog``, once for each written entry and pair of values.
+A change of ``max_outage``, ``rate`` or ``backlog`` is listed once for each written entry and pair of values.
 """
 
 from __future__ import annotations
@@ -19,6 +19,14 @@ from momlint.model.topology.written_entries import broker_entries, topic_label, 
 from momlint.tools.flow.topology import OpenedTopology
 
 
+def entry_changes(old: OpenedTopology, new: OpenedTopology) -> list[EntryChange]:
+    """Return the brokers that only one version has. Add the links if the files do not spell them out."""
+    changes = [*_only_in(old, new, "removed"), *_only_in(new, old, "added")]
+    changes += (*_members_only_in(old, new, "removed"), *_members_only_in(new, old, "added"))
+    is_expanded = old.topology.is_expanded or new.topology.is_expanded
+    return [change for change in changes if is_expanded or change.noun != "link"]
+
+
 def promise_changes(old: OpenedTopology, successors: Sequence[OpenedTopology]) -> Iterator[WeakerPromise]:
     """Yield what the successors of a topology no longer promise."""
     weakenings = [*weaker_promises(old.loaded, [new.loaded for new in successors])]
@@ -27,14 +35,6 @@ def promise_changes(old: OpenedTopology, successors: Sequence[OpenedTopology]) -
     for weakening in weakenings:
         file, span, is_old = weakening.location
         yield WeakerPromise(weakening.kind, weakening.message[:], ChangedLine(file, span.start.line, is_old))
-
-
-def entry_changes(old: OpenedTopology, new: OpenedTopology) -> list[EntryChange]:
-    """Return the brokers that only one version has. Add the links if the files do not spell them out."""
-    changes = [*_only_in(old, new, "removed"), *_only_in(new, old, "added")]
-    changes += (*_members_only_in(old, new, "removed"), *_members_only_in(new, old, "added"))
-    is_expanded = old.topology.is_expanded or new.topology.is_expanded
-    return [change for change in changes if is_expanded or change.noun != "link"]
 
 
 def entry_labels(*versions: OpenedTopology) -> dict[str, str]:

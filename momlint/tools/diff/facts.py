@@ -1,20 +1,11 @@
-"""Collects the changes to the declared facts of a deployment, and withdraws those that unread input may explain.
+"""Compares the declared stores, rights and bindings of a deployment in two versions, for ``momlint diff``.
+
+Each change cites the line that causes it, which only one version has. The change is withdrawn if unread input of the
+other version may hold that line.
 
 Suppose that only the old version shows a topic. If the new version has new unread input, or a new name with a
 placeholder that may be that topic, nothing is reported as lost. If both versions have the same unread input, the loss
 is reported as uncertain.
-
-Compares the stores, rights and bindings of the same brokers in two versions.
-
-Each change cites the line that causes it, which only one version has. `momlint.tools.diff.facts` then decides
-whether unread input of the other version may hold that line.
-
-Indexes the declared facts of one version, and lists the input that may hide further ones.
-
-Moves a changed fact from the line that has its name to the line that was edited.
-
-An ACL spans several lines. If only its operation changes, that line is the one to review. This module only selects a
-line to show, and decides no change.
 """
 
 from __future__ import annotations
@@ -436,7 +427,11 @@ class FactVersion:
 
 
 class FactLines:
-    """Compares the files that have the same path in both versions."""
+    """Compares the files that have the same path in both versions.
+
+    An ACL spans several lines. If only its operation changes, that line is the one to review. This class only selects a
+    line to show, and decides no change.
+    """
 
     def __init__(self, old: RepositoryVersion, new: RepositoryVersion) -> None:
         self._old, self._new = old, new

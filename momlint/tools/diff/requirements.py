@@ -1,12 +1,9 @@
-"""Compares the reports of ``check`` beyond the states of the requirements, for ``momlint diff``.
+"""Compares the requirements of two versions, for ``momlint diff``. The checks of ``check`` decide each version.
 
 A requirement that already failed keeps its state when a further route breaks. Its findings may then show the new fault.
 They need not, because ``check`` reports only the smallest combination of failures. If ``diff`` has not compared every
-failure either, the requirement is undecided, unless the edit cannot harm it.
-
-Compares the requirements of two versions, for ``momlint diff``. The checks of ``check`` decide each version.
-
-Recognises the edits that cannot make a failing requirement worse, without following any message.
+failure either, the requirement is undecided, unless the edit cannot harm it. `HarmlessEdits` recognises such edits
+without following any message.
 """
 
 from __future__ import annotations
@@ -41,6 +38,102 @@ from momlint.tools.flow.topology import EvaluatedRequirement, Evaluation, Opened
 
 #: Stands for the whole topology in place of the key of a requirement.
 _WHOLE = ""
+
+
+class RequirementVersion:
+    """The requirements of some topologies in one version. `working` removes the broken links of a topology."""
+
+    def __init__(
+        self,
+        topologies: Sequence[OpenedTopology],
+        evaluations: Mapping[OpenedTopology, Evaluation],
+        working: Callable[[OpenedTopology], ResolvedTopology],
+        colour: str | None,
+    ) -> None:
+        self._topologies = [topology for topology in topologies if topology in evaluations]
+        self._working = working
+        self.colour = colour
+        self.requirements = {
+            key: entry for topology in self._topologies for key, entry in evaluations[topology].items()
+        }
+
+    @cached_property
+    def incomplete(self) -> set[str]:
+        """Return the requirements with a publisher or subscriber that could not be resolved."""
+        return {topic.name for topology in self._topologies for topic in topology.topology.topics if topic.incomplete}
+
+    @cached_property
+    def _answers(self) -> list[tuple[BridgedAnswers, Scenario]]:
+        """Return the answers about each bridged topology, with `colour` or else normal operation."""
+        bridged = []
+        for topology in self._topologies:
+            if topology.bridged and not topology.loaded.content:
+                answers = BridgedAnswers(self._working(topology), declared=topology.topology)
+                is_declared = any(colour.name == self.colour for colour in topology.topology.colours)
+                scenario = answers.scenario(colour=self.colour if is_declared else None)
+                bridged.append((answers, scenario._replace(accepts_cuts=True)))
+        return bridged
+
+    @cached_property
+    def _statuses(self) -> list[RouteStatuses]:
+        return [answers.route_statuses(scenario) for answers, scenario in self._answers]
+
+    @cached_property
+    def violated(self) -> Mapping[str | None, Sequence[NamedRoute]]:
+        """Return the violated routes of each entry. None stands for ``subscriptions``."""
+        violated: dict[str | None, list[NamedRoute]] = defaultdict(list)
+        for statuses in self._statuses:
+            for route, requirement, _ in statuses.having(VIOLATIONS):
+                violated[requirement.entry].append(route)
+        return violated
+
+    def serves(self, key: str, route: NamedRoute) -> bool:
+        """Return whether an entry has a route, and does not violate it."""
+        found: set[Status] = set()
+        for statuses in self._statuses:
+            found.update(status for requirement, status in statuses.of(route) if requirement.entry == key)
+        return bool(found) and found.isdisjoint(VIOLATIONS)
+
+    @cached_property
+    def _violated_ends(self) -> Mapping[str, Mapping[tuple[str, str], ViolatedEnd]]:
+        """Return the ends of the violated routes by client, and then by requirement and role."""
+        ends: dict[str, dict[tuple[str, str], ViolatedEnd]] = defaultdict(dict)
+        if all(entry.record.state is State.HOLDS for entry in self.requirements.values()):
+            return ends
+        for answers, scenario in self._answers:
+            for end in violated_ends(answers, scenario):
+                ends[end.client.name][end.topic.name, end.client.role] = end
+        return ends
+
+    def attributed(self, change: ClientChange, published: TopicDescription | None = None) -> ClientChange:
+        """Make a change of a client's topics breaking if it lies behind a violated route. Raise `TooLarge`.
+
+        If a link is the cause, `published` holds the topics under the names that their publishers use.
+        """
+        if change.breaking or change.noun != "topic":
+            return change
+        for (key, role), end in self._violated_ends.get(change.client, {}).items():
+            if end.is_harmed_by(change, published):
+                reason = f"{change.reason}, against `{role}` of the requirement `{key}`"
+                return change._replace(breaking=True, reason=reason)
+        return change
+
+
+def requirement_changes(old: RequirementVersion, new: RequirementVersion) -> Iterator[RequirementChange]:
+    """Yield the requirements that newly fail, fail on a further route, or are no longer proved. Raise `TooLarge`."""
+    for key, after in new.requirements.items():
+        before = old.requirements[key].record.state if key in old.requirements else None
+        state = after.record.state
+        if state is State.FAILS and (before is State.FAILS or new.colour is not None):
+            yield from _newly_violated(after, before, old, new)
+            if new.colour is None:
+                yield from _newly_exposed(old.requirements[key], after)
+        elif state is State.FAILS:
+            yield change_of(after, before, breaking=True)
+        elif before is State.HOLDS and state is not State.HOLDS:
+            finding = after.finding
+            is_error = finding is not None and finding.severity is Severity.ERROR and not finding.is_enforced
+            yield change_of(after, before, breaking=is_error and key in new.incomplete)
 
 
 class _Faults:
@@ -178,102 +271,6 @@ def _pairs_by_code(findings: Sequence[Finding]) -> Counter[str]:
     for finding in findings:
         pairs[finding.code] += finding.affected.pairs if finding.affected else 0
     return pairs
-
-
-class RequirementVersion:
-    """The requirements of some topologies in one version. `working` removes the broken links of a topology."""
-
-    def __init__(
-        self,
-        topologies: Sequence[OpenedTopology],
-        evaluations: Mapping[OpenedTopology, Evaluation],
-        working: Callable[[OpenedTopology], ResolvedTopology],
-        colour: str | None,
-    ) -> None:
-        self._topologies = [topology for topology in topologies if topology in evaluations]
-        self._working = working
-        self.colour = colour
-        self.requirements = {
-            key: entry for topology in self._topologies for key, entry in evaluations[topology].items()
-        }
-
-    @cached_property
-    def incomplete(self) -> set[str]:
-        """Return the requirements with a publisher or subscriber that could not be resolved."""
-        return {topic.name for topology in self._topologies for topic in topology.topology.topics if topic.incomplete}
-
-    @cached_property
-    def _answers(self) -> list[tuple[BridgedAnswers, Scenario]]:
-        """Return the answers about each bridged topology, with `colour` or else normal operation."""
-        bridged = []
-        for topology in self._topologies:
-            if topology.bridged and not topology.loaded.content:
-                answers = BridgedAnswers(self._working(topology), declared=topology.topology)
-                is_declared = any(colour.name == self.colour for colour in topology.topology.colours)
-                scenario = answers.scenario(colour=self.colour if is_declared else None)
-                bridged.append((answers, scenario._replace(accepts_cuts=True)))
-        return bridged
-
-    @cached_property
-    def _statuses(self) -> list[RouteStatuses]:
-        return [answers.route_statuses(scenario) for answers, scenario in self._answers]
-
-    @cached_property
-    def violated(self) -> Mapping[str | None, Sequence[NamedRoute]]:
-        """Return the violated routes of each entry. None stands for ``subscriptions``."""
-        violated: dict[str | None, list[NamedRoute]] = defaultdict(list)
-        for statuses in self._statuses:
-            for route, requirement, _ in statuses.having(VIOLATIONS):
-                violated[requirement.entry].append(route)
-        return violated
-
-    def serves(self, key: str, route: NamedRoute) -> bool:
-        """Return whether an entry has a route, and does not violate it."""
-        found: set[Status] = set()
-        for statuses in self._statuses:
-            found.update(status for requirement, status in statuses.of(route) if requirement.entry == key)
-        return bool(found) and found.isdisjoint(VIOLATIONS)
-
-    @cached_property
-    def _violated_ends(self) -> Mapping[str, Mapping[tuple[str, str], ViolatedEnd]]:
-        """Return the ends of the violated routes by client, and then by requirement and role."""
-        ends: dict[str, dict[tuple[str, str], ViolatedEnd]] = defaultdict(dict)
-        if all(entry.record.state is State.HOLDS for entry in self.requirements.values()):
-            return ends
-        for answers, scenario in self._answers:
-            for end in violated_ends(answers, scenario):
-                ends[end.client.name][end.topic.name, end.client.role] = end
-        return ends
-
-    def attributed(self, change: ClientChange, published: TopicDescription | None = None) -> ClientChange:
-        """Make a change of a client's topics breaking if it lies behind a violated route. Raise `TooLarge`.
-
-        If a link is the cause, `published` holds the topics under the names that their publishers use.
-        """
-        if change.breaking or change.noun != "topic":
-            return change
-        for (key, role), end in self._violated_ends.get(change.client, {}).items():
-            if end.is_harmed_by(change, published):
-                reason = f"{change.reason}, against `{role}` of the requirement `{key}`"
-                return change._replace(breaking=True, reason=reason)
-        return change
-
-
-def requirement_changes(old: RequirementVersion, new: RequirementVersion) -> Iterator[RequirementChange]:
-    """Yield the requirements that newly fail, fail on a further route, or are no longer proved. Raise `TooLarge`."""
-    for key, after in new.requirements.items():
-        before = old.requirements[key].record.state if key in old.requirements else None
-        state = after.record.state
-        if state is State.FAILS and (before is State.FAILS or new.colour is not None):
-            yield from _newly_violated(after, before, old, new)
-            if new.colour is None:
-                yield from _newly_exposed(old.requirements[key], after)
-        elif state is State.FAILS:
-            yield change_of(after, before, breaking=True)
-        elif before is State.HOLDS and state is not State.HOLDS:
-            finding = after.finding
-            is_error = finding is not None and finding.severity is Severity.ERROR and not finding.is_enforced
-            yield change_of(after, before, breaking=is_error and key in new.incomplete)
 
 
 def _newly_violated(

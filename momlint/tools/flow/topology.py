@@ -1,6 +1,6 @@
-"""Holds what ``check`` decides about the requirements of one topology, for ``diff``, ``why`` and ``trace``.
+"""Connects a topology to its source lines, its unread input and what ``check`` decides about its requirements.
 
-Connects a topology to its source lines and to the input that momlint could not read.
+``diff``, ``why`` and ``trace`` read these records.
 """
 
 from __future__ import annotations

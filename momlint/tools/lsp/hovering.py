@@ -1,7 +1,4 @@
-"""Build the hover text for findings, brokers and topics.
-
-Find the key of the topology file under the cursor, and build its hover text.
-"""
+"""Builds the hover text for findings, brokers, topics and the keys of the topology file."""
 
 from __future__ import annotations
 

@@ -1,20 +1,12 @@
-"""Handle Language Server Protocol requests with pygls.
+"""Handles Language Server Protocol requests with pygls.
 
-pygls runs in a background thread. Checks and fixes run as jobs in the main thread (see `momlint.tools.lsp.server`).
+pygls runs in a background thread. Checks and fixes run one at a time as jobs in the main thread, because timeouts and
+cancellation use signals, which can interrupt only that thread. An interrupted job must leave no partial state.
+
 Each edit marks its document as *dirty*, cancels the running jobs and schedules a check of the units that the dirty
 documents belong to.
 
 The server uses full document synchronisation. Documents are small, and this avoids disagreements about line endings.
-
-Offers standard input as a stream that the server can end.
-
-pygls reads in a pool thread, and Python waits for that thread when it exits. A read of standard input itself would
-keep an interrupted server alive until the editor closes it.
-
-Run cancellable jobs one at a time in the main thread.
-
-Only the main thread can be interrupted by signals, which both timeouts and cancellation use. Another thread talks to
-the editor. An interrupted job must leave no partial state.
 """
 
 from __future__ import annotations
@@ -71,14 +63,12 @@ _FIX_ALL = f"{lsp.CodeActionKind.SourceFixAll.value}.momlint"
 AGAIN = 0.02
 
 
-@dataclass(slots=True)
-class _Checked:
-    """The findings of a deployment or topology by file, and its cached fix."""
+# Helpers
 
-    findings: dict[str, list[Finding]] = field(default_factory=dict)
-    fix: FixAction | None = None
-    #: False if a document has changed since the check.
-    current: bool = True
+
+def serve(options_of: Callable[[str], Options]) -> int:
+    """Serve an editor on standard input and output, and return the exit code."""
+    return MomlintServer(options_of).start()
 
 
 class MomlintServer:
@@ -434,12 +424,14 @@ class MomlintServer:
         return (extent.start.line, extent.start.character) <= end and start <= (extent.end.line, extent.end.character)
 
 
-# Helpers
+@dataclass(slots=True)
+class _Checked:
+    """The findings of a deployment or topology by file, and its cached fix."""
 
-
-def serve(options_of: Callable[[str], Options]) -> int:
-    """Serve an editor on standard input and output, and return the exit code."""
-    return MomlintServer(options_of).start()
+    findings: dict[str, list[Finding]] = field(default_factory=dict)
+    fix: FixAction | None = None
+    #: False if a document has changed since the check.
+    current: bool = True
 
 
 def _by_file(report: Report) -> dict[str, list[Finding]]:
@@ -455,7 +447,11 @@ def _is_asked_for(only: Sequence[str], kind: str) -> bool:
 
 @contextmanager
 def closable_input() -> Iterator[BinaryIO]:
-    """Yield a copy of standard input. Its reader gets the end of the file when the block ends."""
+    """Yield a copy of standard input. Its reader gets the end of the file when the block ends.
+
+    pygls reads in a pool thread, and Python waits for that thread when it exits. A read of standard input itself would
+    keep an interrupted server alive until the editor closes it.
+    """
     sender, receiver = socket.socketpair()
 
     def end() -> None:

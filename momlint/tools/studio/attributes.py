@@ -1,13 +1,9 @@
-"""Show and write the ``backlog`` of a link.
+"""Converts between the attributes of brokers, links and topics and the values of their forms.
 
-The form has the fields ``max_messages`` and ``max_age``. With ``by_direction``, they apply from the first end to the
-second, and ``max_messages_back`` and ``max_age_back`` apply in reverse.
+Attributes are formatted as YAML, so that form values compare with current values.
 
-Read and change the form fields that show a key as it is written, so that a pattern such as ``shop-*`` stays one.
-
-The schema decides whether such a field is a text, a count, a flag or a list of names.
-
-Format the attributes of brokers, links and topics as YAML, so that form values compare with current values.
+Some fields show a key as it is written, so that a pattern such as ``shop-*`` stays one. The schema decides whether such
+a field is a text, a count, a flag or a list of names.
 """
 
 from __future__ import annotations
@@ -55,7 +51,11 @@ AS_WRITTEN = "as-written"
 
 
 def backlog_form(link: Link, tail: str, head: str) -> dict[str, Any]:
-    """Return the values of the backlog's fields."""
+    """Return the values of the backlog's fields.
+
+    The form has the fields ``max_messages`` and ``max_age``. With ``by_direction``, they apply from the first end to
+    the second, and ``max_messages_back`` and ``max_age_back`` apply in reverse.
+    """
     is_by_direction = any(backlog.sender is not None for backlog in link.backlogs)
     forth = link.backlog_from(tail)
     back = link.backlog_from(head) if is_by_direction else None

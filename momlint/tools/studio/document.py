@@ -1,16 +1,16 @@
-"""Hold the one document that forms, typed text, browser tabs and the disk all change.
+r"""Holds the one document that forms, typed text, browser tabs and the disk all change.
 
 Each change makes a new revision. A change that began from an older text is merged into the current one. If both have
 changed the same line, the document takes one version and offers the other in a `Conflict`, until the user chooses.
 
-Merge two versions of a text file that have a common base, line by line.
+Two versions of a file are merged line by line:
 
     base        ours        theirs      merged
     a: 1        a: 2        a: 1        a: 2
     b: 1        b: 1        b: 3        b: 3
 
 Unlike Git, this merges changes to neighbouring lines, and keeps the lines that both versions insert at one place. Both
-are usual in a list of brokers or links. All line endings must be ``\\n``.
+are usual in a list of brokers or links. All line endings must be ``\n``.
 """
 
 from __future__ import annotations
@@ -34,11 +34,6 @@ class Conflict(NamedTuple):
     origin: Origin
     kept: bytes
     offered: bytes
-
-
-class _Change(NamedTuple):
-    before: bytes
-    after: bytes
 
 
 class Document:
@@ -146,6 +141,11 @@ class Document:
             for conflict in self.conflicts
             if _plain(self.alternative(conflict)) != _plain(self.contents[conflict.file])
         ]
+
+
+class _Change(NamedTuple):
+    before: bytes
+    after: bytes
 
 
 def _plain(content: bytes) -> bytes:

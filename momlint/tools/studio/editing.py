@@ -1,13 +1,8 @@
-"""Add, change and remove the entries that have a form, by patching the YAML files of a topology.
+"""Adds, changes and removes the entries that have a form, by patching the YAML files of a topology.
 
 All other text, including comments, stays byte for byte. An edit that cannot guarantee this raises `Unpatchable`.
 
 The public methods of `Editing` only record what to add, replace and remove, and `Editing.made` patches the text.
-
-Rename a topic of a bridged topology, together with the filters that name it.
-
-Renaming ``orders`` to ``sales`` changes its key, the link filters and subscriptions ``orders`` and ``east.orders``, and
-its ``arrives_as: "*orders"``. A wildcard such as ``ord*`` stays, and the check reports if it no longer matches.
 """
 
 from __future__ import annotations
@@ -478,7 +473,11 @@ def _ends(tail: str, head: str, *, one_way: bool) -> dict[str, str]:
 
 
 def rename_bridged_topic(loaded: LoadedTopology, old: str, new: str, read: Callable[[str], bytes]) -> dict[str, bytes]:
-    """Return the changed files. Raise `Unpatchable` or `RenameRefused` if the topic cannot be renamed."""
+    """Return the changed files. Raise `Unpatchable` or `RenameRefused` if the topic cannot be renamed.
+
+    Renaming ``orders`` to ``sales`` changes its key, the link filters and subscriptions ``orders`` and ``east.orders``,
+    and its ``arrives_as: "*orders"``. A wildcard such as ``ord*`` stays, and the check reports if it no longer matches.
+    """
     topology = loaded.topology
     assert topology is not None
     topics = {topic.name: topic for topic in topology.topics}

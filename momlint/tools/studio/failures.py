@@ -1,8 +1,8 @@
-"""List, add, change and remove colours and groups, as they are written. Each names a set of elements that fail.
+"""Lists, adds, changes and removes the entries about failures, as they are written.
 
-List, add, change and remove the entries of ``failures.takeover``, as they are written.
-
-List, add, change and remove the cases of ``tolerate``, of the file or of one topic.
+- A colour or a group names a *set* of elements that fail.
+- A *takeover* is an entry of ``failures.takeover``.
+- A *case* belongs to the ``tolerate`` of the file or of one topic.
 
 ``tolerate: [{zones: 1}, single-link]`` has two cases, each of which must hold by itself. A single case needs no list.
 """

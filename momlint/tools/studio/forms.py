@@ -1,10 +1,7 @@
-"""Provide the values of the studio's forms. An element has a form only if the studio can write its change.
+"""Provides the fields and values of the studio's forms, and finds the field whose value makes a topology invalid.
 
-Select the fields that the forms offer for a topology's product. The schema supplies their help and examples.
-
-A field is named by the path of its key, such as ``links.cost``.
-
-Find the field of a form whose value has made a topology invalid.
+An element has a form only if the studio can write its change. The fields depend on the topology's product, and the
+schema supplies their help and examples. A field is named by the path of its key, such as ``links.cost``.
 
 The loader decides what is valid, so a form refuses the same values as ``momlint check``, with the same message. Only a
 new error in a line that the edit has written counts. An error elsewhere may be a step on the way to a valid design.
@@ -127,6 +124,39 @@ def forms(loaded: LoadedTopology, picture: Picture, *, is_design: bool) -> dict[
     }
 
 
+def offered_fields(product: str | None, *, is_bridged: bool, is_design: bool) -> dict[str, Any]:
+    """Return the ``help`` of each field, the fields of each link kind, and the other ``offered`` ones.
+
+    The empty name in ``link_kinds`` is a link without a kind. A design need not name the product of its deployment.
+    """
+    products = [product] if product else []
+    if is_design and is_bridged and not product:
+        products = [*FORWARDING]
+    inapplicable = ROUTED_KEYS if is_bridged else BRIDGED_KEYS
+    cluster_keys = _lacking_cluster_keys(products)
+    offered = [
+        *_keys("BrokerEntry", _BROKER_KEYS, without=(*inapplicable["brokers"], *cluster_keys)),
+        *_keys("TopicEntry", _TOPIC_KEYS, without=(*inapplicable["topics"], *cluster_keys)),
+        *_keys("TolerateEntry", CASE_KEYS, without=(*inapplicable.get("tolerate", ()), *cluster_keys)),
+    ]
+    kinds = {name: kind for name, kind in LINK_KINDS.items() if kind.product in products}
+    omitted = [*inapplicable["links"], *([] if kinds else ["kind"])]
+    if (rules := QUEUE_RULES.get(product or "")) and rules.max_messages is None:
+        omitted.append("max_messages")
+    link_kinds = {"": _link_keys(DEFAULT_KINDS.get(product or ""), [*omitted, *_lacking_link_keys(product)])}
+    for name, kind in kinds.items():
+        link_kinds[name] = _link_keys(kind, omitted)
+    every_key = [*_keys("BrokerEntry", _BROKER_KEYS), *_keys("TopicEntry", _TOPIC_KEYS), *_link_keys(None, ())]
+    always = [TopologyKey("FailuresEntry", "takeover"), TopologyKey("RoutingEntry", "product")]
+    always += _keys("", ("colours", "groups"))
+    every_key += (*_keys("TolerateEntry", CASE_KEYS), *always)
+    return {
+        "help": {key.path: f"{key.meaning}\nExample: {key.name}: {key.example_value}" for key in every_key},
+        "offered": [key.path for key in (*offered, *always)],
+        "link_kinds": {name: [key.path for key in keys] for name, keys in link_kinds.items()},
+    }
+
+
 def _broker_form(loaded: LoadedTopology, name: str, broker: Broker | BrokerEntry, place: Place) -> dict[str, Any]:
     return {
         "name": name,
@@ -209,39 +239,6 @@ def _link_form(loaded: LoadedTopology, link: Link, *, is_bridged: bool) -> dict[
 
 def _shown(value: float | None, usual: float | None) -> str:
     return figure(value, usual) or ""
-
-
-def offered_fields(product: str | None, *, is_bridged: bool, is_design: bool) -> dict[str, Any]:
-    """Return the ``help`` of each field, the fields of each link kind, and the other ``offered`` ones.
-
-    The empty name in ``link_kinds`` is a link without a kind. A design need not name the product of its deployment.
-    """
-    products = [product] if product else []
-    if is_design and is_bridged and not product:
-        products = [*FORWARDING]
-    inapplicable = ROUTED_KEYS if is_bridged else BRIDGED_KEYS
-    cluster_keys = _lacking_cluster_keys(products)
-    offered = [
-        *_keys("BrokerEntry", _BROKER_KEYS, without=(*inapplicable["brokers"], *cluster_keys)),
-        *_keys("TopicEntry", _TOPIC_KEYS, without=(*inapplicable["topics"], *cluster_keys)),
-        *_keys("TolerateEntry", CASE_KEYS, without=(*inapplicable.get("tolerate", ()), *cluster_keys)),
-    ]
-    kinds = {name: kind for name, kind in LINK_KINDS.items() if kind.product in products}
-    omitted = [*inapplicable["links"], *([] if kinds else ["kind"])]
-    if (rules := QUEUE_RULES.get(product or "")) and rules.max_messages is None:
-        omitted.append("max_messages")
-    link_kinds = {"": _link_keys(DEFAULT_KINDS.get(product or ""), [*omitted, *_lacking_link_keys(product)])}
-    for name, kind in kinds.items():
-        link_kinds[name] = _link_keys(kind, omitted)
-    every_key = [*_keys("BrokerEntry", _BROKER_KEYS), *_keys("TopicEntry", _TOPIC_KEYS), *_link_keys(None, ())]
-    always = [TopologyKey("FailuresEntry", "takeover"), TopologyKey("RoutingEntry", "product")]
-    always += _keys("", ("colours", "groups"))
-    every_key += (*_keys("TolerateEntry", CASE_KEYS), *always)
-    return {
-        "help": {key.path: f"{key.meaning}\nExample: {key.name}: {key.example_value}" for key in every_key},
-        "offered": [key.path for key in (*offered, *always)],
-        "link_kinds": {name: [key.path for key in keys] for name, keys in link_kinds.items()},
-    }
 
 
 def _keys(model: str, names: Iterable[str], without: Iterable[str] = ()) -> list[TopologyKey]:

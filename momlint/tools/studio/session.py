@@ -1,10 +1,9 @@
-"""Answer the requests of a studio session, and check its document after each change.
+"""Answers the requests of a studio session, and checks its document after each change.
 
 Edits stay in memory until the user saves. Saving writes only the topology's own files, inside its folder.
 
-Open a design without the deployment that it describes, so that an edit sees only what the file writes.
-
-Apply the repair that the check has tried for a finding.
+A design opens without the deployment that it describes, so that an edit sees only what the file writes. The session can
+also apply the repair that the check has tried for a finding.
 """
 
 from __future__ import annotations

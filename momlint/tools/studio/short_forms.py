@@ -1,11 +1,10 @@
-"""Write edits in the short forms that a topology already uses (see `momlint.model.topology.short_forms`).
+"""Writes edits in the short forms that a topology already uses (see `momlint.model.topology.short_forms`).
 
 An entry takes the long form only if it needs it: ``[a, b]`` with a cost becomes ``{between: [a, b], cost: 2}``. The
 ``neighbours``, ``publishes`` and ``subscribes`` of each broker stay complete.
 
-Change one link of a selector or a ``for_each``, with an entry that names its two brokers.
-
-`momlint.model.topology.short_forms.link_selectors` merges such an *override* into the link.
+An *override* changes one link of a selector or a ``for_each``, with an entry that names its two brokers.
+`momlint.model.topology.short_forms.link_selectors` merges it into the link.
 """
 
 from __future__ import annotations

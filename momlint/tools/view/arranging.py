@@ -1,18 +1,13 @@
-"""Turn the brokers, links, clients and parts of a diagram into labelled shapes with positions.
+"""Turns the brokers, links, clients and parts of a diagram into labelled shapes with positions.
 
-A *part* is an exchange, queue, topic or cluster member inside a broker. An *expanded* broker shows its parts.
+A *part* is an exchange, queue, topic or cluster member inside a broker. An *expanded* broker shows its parts. All
+lengths are in pixels.
 
-Lay out the case of a finding on top of the opening picture, so that the reader keeps their bearings.
+The members of clusters lie below the flow of messages, with a row for each cluster and a frame for each zone. They have
+no links, so they need no graph layout.
 
-Each box of a case is a *piece* of a box of the opening picture, its *origin*. A box that stays whole, and the rest of a
-stack, keep the position of their origin. The brokers that leave a stack take the nearest free places, preferably in
-the stack's own layer. A link whose ends stay keeps its path. All lengths are in pixels.
-
-``templates/web/view.anchoring.js`` applies the same rules to the cases that have no layout in the page.
-
-Place the members of clusters below the flow of messages, with a row for each cluster and a frame for each zone.
-
-Members have no links, so they need no graph layout. All lengths are in pixels.
+The case of a finding is laid out on top of the opening picture, so that the reader keeps their bearings (see
+`lay_out_anchored`).
 """
 
 from __future__ import annotations
@@ -100,26 +95,6 @@ _PADDING = (28, 0)
 _MAX_WIDTH = 1_000
 #: The number of members that stand side by side before those of a zone are stacked.
 _SIDE_BY_SIDE = 4
-
-
-class _Node(NamedTuple):
-    """A box before layout. `members` are the indices of the brokers, clients or parts that it stands for."""
-
-    members: list[int]
-    label: Label
-    shape: Shape
-    noun: str
-
-
-class _Line(NamedTuple):
-    """A connector between the nodes with two indices. The last two fields are as in `Edge`."""
-
-    members: list[int]
-    tail: int
-    head: int
-    label: Label
-    is_directed: bool = False
-    is_reversed: bool = False
 
 
 class Arrangement:
@@ -375,6 +350,26 @@ class Arrangement:
                 yield Edge(read, written, is_directed=True, layers=2, is_hidden=True)
 
 
+class _Node(NamedTuple):
+    """A box before layout. `members` are the indices of the brokers, clients or parts that it stands for."""
+
+    members: list[int]
+    label: Label
+    shape: Shape
+    noun: str
+
+
+class _Line(NamedTuple):
+    """A connector between the nodes with two indices. The last two fields are as in `Edge`."""
+
+    members: list[int]
+    tail: int
+    head: int
+    label: Label
+    is_directed: bool = False
+    is_reversed: bool = False
+
+
 class OverviewArrangement(Arrangement):
     """The nodes and lines of an overview."""
 
@@ -590,6 +585,12 @@ def lay_out_anchored(
     """Place the `pieces` and their links. `kept` has the opening picture's wire for each edge whose ends stay.
 
     Earlier edges get the better paths and the first choice of room for their labels.
+
+    Each box of a case is a *piece* of a box of the opening picture, its *origin*. A box that stays whole, and the rest
+    of a stack, keep the position of their origin. The brokers that leave a stack take the nearest free places,
+    preferably in the stack's own layer. A link whose ends stay keeps its path. All lengths are in pixels.
+
+    ``templates/web/view.anchoring.js`` applies the same rules to the cases that have no layout in the page.
     """
     screen = _screen(opening)
     centres = _centres(opening, pieces, edges, frames, screen)

@@ -1,16 +1,13 @@
-"""Draw a bridged topology, with the message paths of each topic pattern.
+"""Draws a bridged topology, with the paths of each topic pattern and each requirement in each failure scenario.
 
 `momlint.tools.view.gathering` calls `draw`, and `momlint.tools.view.form` defines the data.
 
 - A *pair* is one topic pattern from a publishing broker to one receiving broker.
 - A *state* is the index of a failure scenario in the diagram. State 0 is normal operation.
+- A *key* names an entry of ``topics``.
 
-The pairs are traced in normal operation first, and then again in each scenario while there is time.
-
-Draw the routes of the requirements of a bridged topology in each failure scenario.
-
-A *state* is the index of a scenario in the diagram, and state 0 is normal operation. A *key* names an entry of
-``topics``. `momlint.tools.view.bridged` calls `BridgedRoutes.trace`.
+The pairs are traced in normal operation first, and then again in each scenario while there is time. `BridgedRoutes`
+traces the routes of the requirements.
 """
 
 from __future__ import annotations

@@ -1,11 +1,9 @@
-"""Draw links and their labels between boxes whose positions are fixed. All lengths are in pixels.
+"""Draws and measures the links between boxes whose positions are fixed. All lengths are in pixels.
 
 A link is straight if it can be, and otherwise one smooth arc. Its label lies on it. A `Board` divides the plane into
 small square *cells*, so that two shapes collide if they share a cell.
 
-Measure the SVG paths of links: where they cross each other, and which areas they enter. Lengths are in pixels.
-
-A path is measured by some of its points.
+An SVG path is measured by some of its points, to find where it crosses another and which areas it enters.
 """
 
 from __future__ import annotations
@@ -43,37 +41,6 @@ Area: TypeAlias = tuple[float, float, float, float]
 #: A curve is measured in straight steps of about this length.
 _STEP = 16
 _COMMAND = re.compile(r"([MLC])([^MLC]*)")
-
-
-class Wire(NamedTuple):
-    """The SVG path of a link, and the area of its label."""
-
-    path: str
-    label: Area | None = None
-
-    @property
-    def label_centre(self) -> Point | None:
-        """Return the centre of the label."""
-        if self.label is None:
-            return None
-        x, y = _centre(self.label)
-        return round(x, 1), round(y, 1)
-
-
-class Request(NamedTuple):
-    """A link between the boxes with two indices, and the width and height of its label."""
-
-    tail: int
-    head: int
-    label: Point | None
-
-
-class Choice(NamedTuple):
-    """A way to draw a link. It `is_clear` if it has its label, and avoids all boxes, labels and borders of frames."""
-
-    wire: Wire
-    cost: int
-    is_clear: bool
 
 
 class Board:
@@ -176,6 +143,37 @@ class Board:
             if not any(overlap(area, tip) for tip in tips) and self.is_free(area):
                 return area
         return None
+
+
+class Wire(NamedTuple):
+    """The SVG path of a link, and the area of its label."""
+
+    path: str
+    label: Area | None = None
+
+    @property
+    def label_centre(self) -> Point | None:
+        """Return the centre of the label."""
+        if self.label is None:
+            return None
+        x, y = _centre(self.label)
+        return round(x, 1), round(y, 1)
+
+
+class Request(NamedTuple):
+    """A link between the boxes with two indices, and the width and height of its label."""
+
+    tail: int
+    head: int
+    label: Point | None
+
+
+class Choice(NamedTuple):
+    """A way to draw a link. It `is_clear` if it has its label, and avoids all boxes, labels and borders of frames."""
+
+    wire: Wire
+    cost: int
+    is_clear: bool
 
 
 def straight_between(tail: Area, head: Area) -> str:

@@ -1,9 +1,8 @@
-"""Draw a topology whose links select messages by their content, such as SNS subscriptions with filter policies.
+"""Draws a topology whose links select messages by their content, such as SNS subscriptions with filter policies.
 
 Such a topology has no failure scenarios. The diagram shows the filter of each link, and one route for each publisher
-and subscriber of a requirement. `momlint.tools.view.gathering` calls `draw`.
-
-Describe the filter policies and event patterns of AWS for the labels of links.
+and subscriber of a requirement. `momlint.tools.view.gathering` calls `draw`. The label of a link describes its AWS
+filter policy or event pattern.
 """
 
 from __future__ import annotations

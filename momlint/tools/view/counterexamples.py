@@ -1,9 +1,8 @@
-"""Work out the *case* of a finding: what fails, which uplink or standby is in use, the path, and where it stops.
+"""Maps the counterexample of a finding to the scenario, paths and failed elements to highlight in the diagram.
 
-`momlint.tools.view.counterexamples` maps the finding's witness to the diagram. Where the witness names only the ends of a
-route, the path is the one that the diagram has traced for that failure.
-
-Map the counterexample of a finding to the scenario, paths and failed elements to highlight in the diagram.
+The *case* of a finding says what fails, which uplink or standby is in use, which path the message takes, and where it
+stops. Where the witness names only the ends of a route, the path is the one that the diagram has traced for that
+failure.
 """
 
 from __future__ import annotations
@@ -45,6 +44,57 @@ _MEANINGS: Final[dict[Sign, str]] = {
 #: The meanings of amber and of a red link in a reference architecture, which do not depend on the case.
 RISK: Final = "warning or risk"
 BROKEN: Final = "link is up, but its route fails"
+
+
+class Highlight(NamedTuple):
+    """The diagram elements to highlight for a finding, by index.
+
+    `state` is the scenario, if any. `walks` and `cables` hold the brokers and links of each path. `links` and `brokers`
+    have failed. `pair` is the affected pair of brokers.
+    """
+
+    state: int | None = None
+    walks: tuple[tuple[int, ...], ...] = ()
+    cables: tuple[tuple[int, ...], ...] = ()
+    links: tuple[int, ...] = ()
+    brokers: tuple[int, ...] = ()
+    pair: int | None = None
+
+
+def shown(finding: Finding, picture: Picture, index: Index) -> Highlight:
+    """Return the parts of the diagram to highlight for a finding."""
+    witness = finding.witness
+    if witness is None:
+        return Highlight()
+    links, brokers = index.failed(witness.failure)
+    state: int | None = None
+    if witness.colour is not None:
+        state = index.colours.get(witness.colour)
+    elif witness.failure:
+        state = index.tolerated.get(frozenset(witness.failure))
+        if state is None and (links or brokers):
+            state = index.failures.get((links, brokers))
+        if state is None and witness.cut:
+            with_members = (number for number, drawn in enumerate(picture.states) if {*witness.cut} <= {*drawn.members})
+            state = next(with_members, None)
+    elif picture.states:
+        state = 0
+    # The paths of the counterexample, first as broker names and then as indices.
+    named: list[Sequence[str]] = [witness.walk] if witness.walk else []
+    named += [walk for path in witness.paths if (walk := index.walk(path)) is not None]
+    walks = tuple(
+        tuple(index.brokers[name] for name in walk) for walk in named if all(name in index.brokers for name in walk)
+    )
+    cables = _links_along(walks, finding, index, state)
+    source = witness.source or (witness.walk[0] if witness.walk else None)
+    pair = None
+    if source is not None and witness.destination is not None:
+        candidates = index.pairs.get((index.brokers.get(source, -1), index.brokers.get(witness.destination, -1)), ())
+        # Prefer the pair whose label, such as "a as b", names the finding's topic.
+        pair = min(
+            candidates, key=lambda number: witness.topic not in picture.pairs[number].label.split(" as "), default=None
+        )
+    return Highlight(state, walks, cables, links, brokers, pair)
 
 
 class FindingCase(NamedTuple):
@@ -351,60 +401,9 @@ def _spelt(stops: Sequence[int], picture: Picture) -> str:
     return arrow(names)
 
 
-class Highlight(NamedTuple):
-    """The diagram elements to highlight for a finding, by index.
-
-    `state` is the scenario, if any. `walks` and `cables` hold the brokers and links of each path. `links` and `brokers`
-    have failed. `pair` is the affected pair of brokers.
-    """
-
-    state: int | None = None
-    walks: tuple[tuple[int, ...], ...] = ()
-    cables: tuple[tuple[int, ...], ...] = ()
-    links: tuple[int, ...] = ()
-    brokers: tuple[int, ...] = ()
-    pair: int | None = None
-
-
 def first_error(findings: Sequence[Finding]) -> Finding | None:
     """Return the error whose case an image shows."""
     return next((finding for finding in by_cause(findings) if finding.severity == "error"), None)
-
-
-def shown(finding: Finding, picture: Picture, index: Index) -> Highlight:
-    """Return the parts of the diagram to highlight for a finding."""
-    witness = finding.witness
-    if witness is None:
-        return Highlight()
-    links, brokers = index.failed(witness.failure)
-    state: int | None = None
-    if witness.colour is not None:
-        state = index.colours.get(witness.colour)
-    elif witness.failure:
-        state = index.tolerated.get(frozenset(witness.failure))
-        if state is None and (links or brokers):
-            state = index.failures.get((links, brokers))
-        if state is None and witness.cut:
-            with_members = (number for number, drawn in enumerate(picture.states) if {*witness.cut} <= {*drawn.members})
-            state = next(with_members, None)
-    elif picture.states:
-        state = 0
-    # The paths of the counterexample, first as broker names and then as indices.
-    named: list[Sequence[str]] = [witness.walk] if witness.walk else []
-    named += [walk for path in witness.paths if (walk := index.walk(path)) is not None]
-    walks = tuple(
-        tuple(index.brokers[name] for name in walk) for walk in named if all(name in index.brokers for name in walk)
-    )
-    cables = _links_along(walks, finding, index, state)
-    source = witness.source or (witness.walk[0] if witness.walk else None)
-    pair = None
-    if source is not None and witness.destination is not None:
-        candidates = index.pairs.get((index.brokers.get(source, -1), index.brokers.get(witness.destination, -1)), ())
-        # Prefer the pair whose label, such as "a as b", names the finding's topic.
-        pair = min(
-            candidates, key=lambda number: witness.topic not in picture.pairs[number].label.split(" as "), default=None
-        )
-    return Highlight(state, walks, cables, links, brokers, pair)
 
 
 def _links_along(

@@ -1,6 +1,6 @@
-"""Describe the brokers and links of a routed or bridged topology.
+"""Describes the brokers and links of a routed or bridged topology.
 
-Describe the topic filters of a link, without those that its product adds by itself.
+A link shows its topic filters, without those that its product adds by itself.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Define the data of a topology diagram, independent of the routing model.
+"""Defines the data of a topology diagram and the results of its requirements, independent of the routing model.
 
 Brokers, links, topics, failure scenarios and pairs are identified by their index in the lists of a `Picture`. The
 page's script reads most field names as JSON keys. These recur:
@@ -8,8 +8,6 @@ page's script reads most field names as JSON keys. These recur:
 - `state`: the index of a failure scenario. State 0 is normal operation.
 - `way`: the path of a message. Its `cables` are the links that it crosses.
 - `about`, `says`: descriptions for the reader.
-
-Define the results of a requirement in the scenarios of a diagram. Indices are as in `momlint.tools.view.form`.
 """
 
 from __future__ import annotations

@@ -1,4 +1,6 @@
-"""Check files and collect the report and topology diagrams for a page.
+"""Checks files, and collects the report and the topology diagrams for a page.
+
+A topology file with large tables gives its diagram only a sample. The verdict and the findings cover all its topics.
 
 A page has these limits:
 
@@ -11,8 +13,6 @@ A page has these limits:
 - Routes of a routed topology: Those of about 200 brokers, if brokers times subscribing brokers exceed 5,000,000.
 - Rows of the table of a routed topology: 5,000.
 - Scenarios whose affected brokers are all marked: 200, or four if a routed topology has only a sample or no topics.
-
-Gives a diagram a sample of a topology file with large tables. The verdict and the findings cover all its topics.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
-"""Render a diagram as SVG. The image follows the viewer's light or dark theme.
+"""Renders a diagram as SVG, with its caption and legend.
 
-Place the caption, the diagram and the legend of an SVG image. Lengths are in pixels.
+The image follows the viewer's light or dark theme. Lengths are in pixels.
 """
 
 from __future__ import annotations

@@ -1,12 +1,11 @@
-"""Fit a mesh onto one screen, if its layered layout is too large to read.
-
-The boxes take the cells of a grid whose rows are staggered, and Graphviz routes the links around them. A link keeps its
-label only if there is room for it. All lengths are in pixels.
-
-Position boxes, links and link labels with Graphviz.
+"""Positions boxes, links and link labels with Graphviz.
 
 Graphviz receives only numbers: indices and sizes. It never parses a user's text, and installed fonts do not affect the
 result. All lengths are in pixels.
+
+If the layered layout of a mesh is too large to read, `lay_out_compactly` fits it onto one screen. The boxes then take
+the cells of a grid whose rows are staggered, and Graphviz routes the links around them. A link keeps its label only if
+there is room for it.
 """
 
 from __future__ import annotations
@@ -65,6 +64,25 @@ _FEW_BOXES = 6
 _STDERR, _STDERR_LOCK = 2, threading.Lock()
 
 _WIDTH, _HEIGHT, _MARGIN = WIDTH, CASE_HEIGHT, 16
+
+
+@lru_cache(maxsize=64)
+def lay_out(
+    sizes: tuple[Point, ...],
+    edges: tuple[Edge, ...],
+    frames: tuple[Frame, ...] = (),
+    height: float = HEIGHT,
+    *,
+    may_spread: bool = False,
+) -> DiagramLayout:
+    """Lay out boxes of the given sizes and their links, within `height` if possible.
+
+    With `may_spread`, use the spare room too. Raise `ImportError` without Graphviz.
+    """
+    if max(len(sizes), len(edges)) > MAX_ROUTED:
+        return _on_grid(sizes, edges)
+    layout = _best_layered(sizes, edges, frames, height, may_spread=may_spread)
+    return _straightened(layout, sizes, edges) if len(edges) <= _MAX_COMPARED else layout
 
 
 @lru_cache(maxsize=8)
@@ -232,25 +250,6 @@ class _Style(NamedTuple):
     root: int = 0
     is_tiered: bool = False
     room: Point = (1, 1)
-
-
-@lru_cache(maxsize=64)
-def lay_out(
-    sizes: tuple[Point, ...],
-    edges: tuple[Edge, ...],
-    frames: tuple[Frame, ...] = (),
-    height: float = HEIGHT,
-    *,
-    may_spread: bool = False,
-) -> DiagramLayout:
-    """Lay out boxes of the given sizes and their links, within `height` if possible.
-
-    With `may_spread`, use the spare room too. Raise `ImportError` without Graphviz.
-    """
-    if max(len(sizes), len(edges)) > MAX_ROUTED:
-        return _on_grid(sizes, edges)
-    layout = _best_layered(sizes, edges, frames, height, may_spread=may_spread)
-    return _straightened(layout, sizes, edges) if len(edges) <= _MAX_COMPARED else layout
 
 
 def _best_layered(

@@ -1,7 +1,7 @@
-"""Divide an estate into the boxes of its overview, and describe the links between them.
+"""Divides an estate into the boxes of its overview, and describes the links between them.
 
-A broker is drawn in its outermost set that is not *opened* (see `momlint.tools.view.overview`). It has a box of its
-own if there is no such set, or if it is in the *focus*.
+The brokers of a *broker set* may share a stack (see `add_broker_sets`). A broker is drawn in its outermost set that is
+not *opened*. It has a box of its own if there is no such set, or if it is in the *focus*.
 
 ``templates/web/view.overview.js`` applies the same rules to the sets that the reader opens.
 
@@ -20,16 +20,6 @@ The labels of an overview:
 A stack is an entry of ``brokers``, or a part of one. Without ``for_each``, it is a cluster, or brokers with similar
 names and links. Its name is a pattern such as ``shop-amer-*``. Brokers that serve only as standby addresses do not
 share a stack with those that they stand in for.
-
-Find the brokers that may share a stack in an overview.
-
-    "shop-{r}-{n}": {for_each: {r: [eu, us], n: 1..9}}
-
-is one *broker set*, which contains the sets ``shop-eu-*`` and ``shop-us-*``. Brokers without such an entry are
-*listed*. They form a set if they are alike: the members of a cluster, or brokers whose names start with the same word
-and whose links have the same ends and filters. A standby address shares no set with the brokers that it stands in for.
-
-In a routed topology with links between its sites, each site is an outermost set, and no other set crosses its border.
 """
 
 from __future__ import annotations
@@ -68,6 +58,35 @@ _MAX_PARTS = 40
 _SMALLEST_FAMILY = 3
 _SEVERAL_STARS = re.compile(r"\*([-_./ ]?\*)+")
 _FIRST_WORD = re.compile(r"[^\W\d_]*")
+
+
+def add_broker_sets(picture: Picture, loaded: LoadedTopology | None) -> None:
+    """Give a diagram its broker sets. `loaded` is its topology, if a topology file declares the brokers.
+
+        "shop-{r}-{n}": {for_each: {r: [eu, us], n: 1..9}}
+
+    is one *broker set*, which contains the sets ``shop-eu-*`` and ``shop-us-*``. Brokers without such an entry are
+    *listed*. They form a set if they are alike: the members of a cluster, or brokers whose names start with the same
+    word and whose links have the same ends and filters. A standby address shares no set with the brokers that it stands
+    in for.
+
+    In a routed topology with links between its sites, each site is an outermost set, and no other set crosses its
+    border.
+    """
+    if picture.clients or picture.parts or picture.kind not in ("routed", "relayed"):
+        return
+    entries = broker_entries(loaded) if loaded else []
+    _add_stacks(picture, entries, {})
+    sites = _backbone_sites(picture) if picture.kind == "routed" else {}
+    site_set_of = {member: number for number, members in enumerate(sites.values()) for member in members}
+    # A stack of the routers of several sites would hide the backbone.
+    if any(len(_by_site_set(brokers.members, site_set_of).keys() - {-1}) > 1 for brokers in picture.broker_sets):
+        noun = picture.noun.singular
+        picture.broker_sets = [
+            BrokerSet(f"site {mask(site)}", noun, members, -1, len(members), is_site=True)
+            for site, members in sites.items()
+        ]
+        _add_stacks(picture, entries, site_set_of)
 
 
 class Box(NamedTuple):
@@ -321,24 +340,6 @@ def _link_range(degrees: Sequence[int], noun: str) -> str:
 def _range(numbers: Sequence[float]) -> str:
     least, most = min(numbers), max(numbers)
     return f"{least:,g}" if least == most else f"{least:,g}–{most:,g}"
-
-
-def add_broker_sets(picture: Picture, loaded: LoadedTopology | None) -> None:
-    """Give a diagram its broker sets. `loaded` is its topology, if a topology file declares the brokers."""
-    if picture.clients or picture.parts or picture.kind not in ("routed", "relayed"):
-        return
-    entries = broker_entries(loaded) if loaded else []
-    _add_stacks(picture, entries, {})
-    sites = _backbone_sites(picture) if picture.kind == "routed" else {}
-    site_set_of = {member: number for number, members in enumerate(sites.values()) for member in members}
-    # A stack of the routers of several sites would hide the backbone.
-    if any(len(_by_site_set(brokers.members, site_set_of).keys() - {-1}) > 1 for brokers in picture.broker_sets):
-        noun = picture.noun.singular
-        picture.broker_sets = [
-            BrokerSet(f"site {mask(site)}", noun, members, -1, len(members), is_site=True)
-            for site, members in sites.items()
-        ]
-        _add_stacks(picture, entries, site_set_of)
 
 
 def _add_stacks(picture: Picture, entries: Sequence[WrittenEntry], site_set_of: Mapping[int, int]) -> None:

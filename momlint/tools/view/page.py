@@ -1,9 +1,7 @@
-"""Render diagrams and findings as an HTML page.
+"""Renders diagrams and findings as an HTML page, and chooses its title.
 
 All data is embedded as JSON or escaped by the template. Styles and scripts are inline, and the content security policy
 blocks everything else.
-
-Choose the title of a page.
 """
 
 from __future__ import annotations

@@ -1,6 +1,4 @@
-"""Add what is inside the brokers to a diagram: cluster members, topics, exchanges and queues.
-
-Find out where the members of a cluster run, as far as the files or a finding show it.
+"""Adds what is inside the brokers to a diagram: cluster members with their zones, topics, exchanges and queues.
 
 A *zone* is a caption for some members: a group, a pinned zone or machine, a rack, the placement that a finding
 reports, or a rule for the scheduler. Each member gets the first that applies, and none if its placement is unknown.

@@ -1,14 +1,13 @@
-"""Complete the table of requirements against scenarios: choose the worst tolerated failure of each requirement.
-
-A cell says that a requirement holds only if the verdict proves the whole requirement, or if all its routes were checked
-in that scenario and the verdict has no doubt besides its violations in other scenarios.
-
-Relate the routes in a diagram to the requirements of the verdict, and summarise each one in each scenario.
+"""Fills the table of requirements against scenarios, from the routes in a diagram and the verdict.
 
 A *record* is the requirement's entry in the verdict. A *scenario* is an index into `Picture.states`, and scenario 0 is
 normal operation.
 
 A route is drawn as delivering or as violated only if the verdict agrees. Otherwise its status is ``open``.
+
+The table also shows the worst tolerated failure of each requirement. A cell says that a requirement holds only if the
+verdict proves the whole requirement, or if all its routes were checked in that scenario and the verdict has no doubt
+besides its violations in other scenarios.
 """
 
 from __future__ import annotations
@@ -71,6 +70,35 @@ DRAWN: Final[dict[RouteStatus, Status]] = {
 }
 _RANKS: Final = {status: rank for rank, status in enumerate(_PREDICATES)}
 _RANKS.update({"moved": _RANKS["ok"], "cut": _RANKS["lost"]})
+
+
+def add_requirements(picture: Picture, requirements: Iterable[Traced]) -> None:
+    """Add requirements and their routes to a diagram that has all its pairs, and sum up each scenario."""
+    for record, routes, counts, longest in requirements:
+        first = len(picture.pairs) + len(picture.routes)
+        picture.routes += routes
+        is_located = _is_located(picture, counts)
+        agreed = {scenario: _agreeing(record, picture, scenario, is_located=is_located) for scenario in counts}
+        for route in routes:
+            deliveries = {scenario: route.others.get(scenario, route.usual) for scenario in counts}
+            shown = {scenario: _restated(delivery, agreed[scenario]) for scenario, delivery in deliveries.items()}
+            route.usual = shown.get(0, route.usual)
+            route.others = {scenario: delivery for scenario, delivery in shown.items() if delivery != route.usual}
+        summaries = {}
+        for scenario, scenario_counts in counts.items():
+            restated = _restated_counts(scenario_counts, agreed[scenario])
+            picture.route_counts.setdefault(scenario, Counter()).update(restated)
+            lengths, tightest = longest.get(scenario, ((), 0))
+            # Among the routes with the worst status, the first one is the example.
+            candidates = {first + tightest: routes[tightest]} if routes else {}
+            candidates.update(enumerate(routes, first))
+            summaries[scenario] = _summary(restated, _worst(candidates, scenario))._replace(lengths=lengths)
+        usual = summaries.get(0, RequirementSummary("open", "The routes are too many to trace."))
+        others = {scenario: summary for scenario, summary in summaries.items() if summary != usual}
+        omitted = counts[0].total() - len(routes) if 0 in counts else 0
+        numbers = tuple(range(first, first + len(routes)))
+        picture.requirements.append(DrawnRequirement(record, numbers, usual, others, omitted))
+    describe_scenarios(picture)
 
 
 def add_worst_cases(
@@ -242,35 +270,6 @@ def drawn_counts(counts: Counter[RouteStatus]) -> Counter[Status]:
 def is_over_budget(record: RequirementState) -> bool:
     """Return whether a finding says that a requirement exceeds its latency or hop budget."""
     return any(evidence.code in ("MOM601", "MOM602") for evidence in record.findings)
-
-
-def add_requirements(picture: Picture, requirements: Iterable[Traced]) -> None:
-    """Add requirements and their routes to a diagram that has all its pairs, and sum up each scenario."""
-    for record, routes, counts, longest in requirements:
-        first = len(picture.pairs) + len(picture.routes)
-        picture.routes += routes
-        is_located = _is_located(picture, counts)
-        agreed = {scenario: _agreeing(record, picture, scenario, is_located=is_located) for scenario in counts}
-        for route in routes:
-            deliveries = {scenario: route.others.get(scenario, route.usual) for scenario in counts}
-            shown = {scenario: _restated(delivery, agreed[scenario]) for scenario, delivery in deliveries.items()}
-            route.usual = shown.get(0, route.usual)
-            route.others = {scenario: delivery for scenario, delivery in shown.items() if delivery != route.usual}
-        summaries = {}
-        for scenario, scenario_counts in counts.items():
-            restated = _restated_counts(scenario_counts, agreed[scenario])
-            picture.route_counts.setdefault(scenario, Counter()).update(restated)
-            lengths, tightest = longest.get(scenario, ((), 0))
-            # Among the routes with the worst status, the first one is the example.
-            candidates = {first + tightest: routes[tightest]} if routes else {}
-            candidates.update(enumerate(routes, first))
-            summaries[scenario] = _summary(restated, _worst(candidates, scenario))._replace(lengths=lengths)
-        usual = summaries.get(0, RequirementSummary("open", "The routes are too many to trace."))
-        others = {scenario: summary for scenario, summary in summaries.items() if summary != usual}
-        omitted = counts[0].total() - len(routes) if 0 in counts else 0
-        numbers = tuple(range(first, first + len(routes)))
-        picture.requirements.append(DrawnRequirement(record, numbers, usual, others, omitted))
-    describe_scenarios(picture)
 
 
 def describe_scenarios(picture: Picture) -> None:

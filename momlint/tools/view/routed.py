@@ -1,14 +1,10 @@
-"""Draw a routed topology, with the message path of every broker pair in every failure scenario.
+"""Draws a routed topology, with the message path of every broker pair in every failure scenario.
 
-A *state* is the index of a scenario in the diagram.
+A *state* is the index of a scenario in the diagram. `RoutedResults` sums up the routes of each requirement in each
+traced state.
 
-Sum up the routes of each requirement of a routed topology, in each traced scenario of its diagram.
-
-A *state* is the index of a scenario in the diagram.
-
-Reduce the topics of a very large routed topology to the routes of some brokers, so that a page can trace them.
-
-Tracing needs the next hops of every broker towards each subscriber, whereas ``check`` does without most of them.
+Tracing needs the next hops of every broker towards each subscriber, whereas ``check`` does without most of them. The
+topics of a very large topology are therefore reduced to the routes of some brokers.
 """
 
 from __future__ import annotations

@@ -1,9 +1,8 @@
-"""Choose the failure scenarios that the diagram of a bridged topology offers, and describe what changes in each.
-
-Draw the standby addresses of links, and find the drawn link for each direction that is in use.
+"""Chooses the failure scenarios that the diagram of a bridged topology offers, and describes what changes in each.
 
 A bridge can list several addresses, and connects to the next one if a broker fails. The diagram shows each such
-alternative as a *standby link* beside the declared, *primary* link.
+alternative as a *standby link* beside the declared, *primary* link. `Standbys` finds the drawn link for each direction
+that is in use.
 """
 
 from __future__ import annotations

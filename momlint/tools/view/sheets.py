@@ -1,6 +1,6 @@
-"""Cut the labels of boxes and links to size, and place their lines.
+"""Defines the shapes of one layout, and cuts their labels to size.
 
-Define the shapes of one layout. Indices are as in `momlint.tools.view.form`, and lengths are in pixels.
+Indices are as in `momlint.tools.view.form`, and lengths are in pixels.
 """
 
 from __future__ import annotations

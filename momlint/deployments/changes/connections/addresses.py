@@ -1,6 +1,6 @@
-"""Converts the values of a settings file, and the words of a command, to settings.
+"""Finds the addresses in a settings file or a command: in a URL, in ``HOST:PORT``, or under neighbouring keys.
 
-Finds the addresses among some settings: in a URL, in ``HOST:PORT``, or under neighbouring keys.
+The values of the file and the words of the command first become `Setting` records.
 """
 
 from __future__ import annotations
@@ -27,37 +27,6 @@ _FIRST_PORT: Final = 1024
 #: One entry of a connection string, such as ``host=bus;username=shop``.
 _ENTRY: Final = re.compile(r"\s*([A-Za-z][\w. ]*)=([^;]*)")
 _SCHEME: Final = re.compile(r"\b([A-Za-z][\w+]*)://")
-
-
-def setting_of(literal: scanning.Literal, place: EditableSpan, *, is_variable: bool = False) -> Setting:
-    """Convert a value of a settings file. A reference to a variable stands for its default."""
-    key = literal.keys[-1] if is_variable else ".".join(literal.keys)
-    value = literal.value.replace("\\:", ":").removeprefix(">").strip(" \"'")  # Logstash assigns with `=>`.
-    if re.match(r"[^=;]*;\s*[\w ]+=", value) and read_key(literal.keys[-1]).role:
-        # The scanner has taken the first entry of a connection string for a key.
-        key, value = ".".join(literal.keys[:-1]), f"{literal.keys[-1]}={value}"
-    names = unknown_names(value)
-    return Setting(
-        key=key,
-        value=expand(value, {}) if names else value,
-        place=place,
-        group=literal.document,
-        overridden_by=frozenset(map(variable_key, (key, *names))),
-        has_expression=bool(names or _REFERENCE.match(value)),
-    )
-
-
-def settings_in_words(words: Sequence[Setting]) -> Iterator[Setting]:
-    """Yield the values in a command or a script, each under the flag or the name before it."""
-    flag = ""
-    for word in words:
-        for part in re.findall(r"""[^\s"'&|]+""", re.sub(r"(?m)(?:^|\s)#.*", "", word.value)):
-            name, is_assigned, value = part.rstrip(";").partition("=")
-            if is_assigned and "://" not in name:
-                yield word._replace(key=name.removeprefix("-D").lstrip("-"), value=value)
-            elif not part.startswith("-"):
-                yield word._replace(key=flag, value=part.rstrip(";"))
-            flag = part.lstrip("-") if part.startswith("--") and not is_assigned else ""
 
 
 class Setting(NamedTuple):
@@ -112,18 +81,6 @@ class WrittenAddress(NamedTuple):
         return self.text, self.user, self.password.value if self.password else None
 
 
-class _ListEntry(NamedTuple):
-    """The position of a host among all that have its key."""
-
-    position: int
-    total: int
-
-
-def variable_key(name: str) -> str:
-    """Return what a key shares with the variable that overrides it, as ``rabbit.host`` and ``APP_RABBIT_HOST`` do."""
-    return "".join(words_of(name)[-2:])
-
-
 def addresses_in(settings: Iterable[Setting]) -> Iterator[WrittenAddress]:
     """Yield the addresses of some settings. Only the brokers that they name show whether the unmarked ones count."""
     hosts: list[tuple[Setting, Sequence[ServerAddress]]] = []
@@ -148,6 +105,49 @@ def addresses_in(settings: Iterable[Setting]) -> Iterator[WrittenAddress]:
             if is_bare and key.protocol is None and key.words[-1] in word_lists()["kind_keys"]:
                 continue  # `MESSAGE_BROKER: kafka` chooses a product.
             yield _address(setting, server, port, user, password)
+
+
+def setting_of(literal: scanning.Literal, place: EditableSpan, *, is_variable: bool = False) -> Setting:
+    """Convert a value of a settings file. A reference to a variable stands for its default."""
+    key = literal.keys[-1] if is_variable else ".".join(literal.keys)
+    value = literal.value.replace("\\:", ":").removeprefix(">").strip(" \"'")  # Logstash assigns with `=>`.
+    if re.match(r"[^=;]*;\s*[\w ]+=", value) and read_key(literal.keys[-1]).role:
+        # The scanner has taken the first entry of a connection string for a key.
+        key, value = ".".join(literal.keys[:-1]), f"{literal.keys[-1]}={value}"
+    names = unknown_names(value)
+    return Setting(
+        key=key,
+        value=expand(value, {}) if names else value,
+        place=place,
+        group=literal.document,
+        overridden_by=frozenset(map(variable_key, (key, *names))),
+        has_expression=bool(names or _REFERENCE.match(value)),
+    )
+
+
+def settings_in_words(words: Sequence[Setting]) -> Iterator[Setting]:
+    """Yield the values in a command or a script, each under the flag or the name before it."""
+    flag = ""
+    for word in words:
+        for part in re.findall(r"""[^\s"'&|]+""", re.sub(r"(?m)(?:^|\s)#.*", "", word.value)):
+            name, is_assigned, value = part.rstrip(";").partition("=")
+            if is_assigned and "://" not in name:
+                yield word._replace(key=name.removeprefix("-D").lstrip("-"), value=value)
+            elif not part.startswith("-"):
+                yield word._replace(key=flag, value=part.rstrip(";"))
+            flag = part.lstrip("-") if part.startswith("--") and not is_assigned else ""
+
+
+class _ListEntry(NamedTuple):
+    """The position of a host among all that have its key."""
+
+    position: int
+    total: int
+
+
+def variable_key(name: str) -> str:
+    """Return what a key shares with the variable that overrides it, as ``rabbit.host`` and ``APP_RABBIT_HOST`` do."""
+    return "".join(words_of(name)[-2:])
 
 
 def _address(

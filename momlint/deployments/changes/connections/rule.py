@@ -1,6 +1,6 @@
 """MOM854: a change separates an address from its broker. The base is assumed to work.
 
-Converts a broken connection to a problem, and hides the passwords in the lines that it quotes.
+Each broken connection becomes a problem, which hides the passwords in the lines that it quotes.
 """
 
 from __future__ import annotations
@@ -31,14 +31,6 @@ _CHECKS: Final = (
 )
 
 
-class _Candidate(NamedTuple):
-    """A server that the change may cut off, with its edited Services. `stopped_at` is set if it is scaled to zero."""
-
-    broker: EditedBroker
-    services: Sequence[EditedService] = ()
-    stopped_at: EditableSpan | None = None
-
-
 def broken_connections(change: Change) -> list[BrokenConnection]:
     """Return one break for each edited line. Several variants of a site, and several clients, may share an edit."""
     by_line: dict[tuple[str, int], BrokenConnection] = {}
@@ -54,6 +46,29 @@ def broken_connections(change: Change) -> list[BrokenConnection]:
         places.setdefault(line, []).extend(broken.places)
         clients.setdefault(line, []).extend(broken.clients)
     return [broken._replace(places=places[line], clients=clients[line]) for line, broken in by_line.items()]
+
+
+def problem_of(broken: BrokenConnection) -> Problem:
+    """Describe a break for the report."""
+    problem = Problem(
+        code="MOM854",
+        span=broken.edit.span,
+        message=broken.message,
+        help=broken.advice,
+        related=(Related(*broken.other, broken.other_label),),
+        file=broken.edit.file,
+        label="the change is here",
+        data={"broker": broken.broker},
+    )
+    return graded(problem, broken.doubt)
+
+
+class _Candidate(NamedTuple):
+    """A server that the change may cut off, with its edited Services. `stopped_at` is set if it is scaled to zero."""
+
+    broker: EditedBroker
+    services: Sequence[EditedService] = ()
+    stopped_at: EditableSpan | None = None
 
 
 def _guessed_files(change: Change) -> dict[str, str]:
@@ -131,21 +146,6 @@ def _search_words(broker: EditedBroker) -> set[str]:
     """Return words of which a file with an address of a broker has one. A variable may supply the host."""
     logins = broker_side.edited_logins(broker)
     return labels_of(broker.old).union(longest_word(login.old.text) for login in logins if login.old.text)
-
-
-def problem_of(broken: BrokenConnection) -> Problem:
-    """Describe a break for the report."""
-    problem = Problem(
-        code="MOM854",
-        span=broken.edit.span,
-        message=broken.message,
-        help=broken.advice,
-        related=(Related(*broken.other, broken.other_label),),
-        file=broken.edit.file,
-        label="the change is here",
-        data={"broker": broken.broker},
-    )
-    return graded(problem, broken.doubt)
 
 
 def masked_sources(

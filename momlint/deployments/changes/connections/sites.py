@@ -1,8 +1,7 @@
-"""Describes the passwords that a server demands.
+"""Reads the sites of one revision: their servers and passwords, and the addresses of their containers.
 
-Reads the sites of one revision: their servers, their Kubernetes Services, and the addresses of their containers.
-
-Describes the Services and workloads of a Kubernetes project, whether or not momlint knows what they run.
+A *site* is a set of workloads that run together. In a Kubernetes project, it includes all Services and workloads,
+whether or not momlint knows what they run.
 """
 
 from __future__ import annotations
@@ -60,6 +59,167 @@ _LOGIN_WORDS: Final = frozenset(("token", "creds", "credentials", "nkey", "jwt",
 
 COMPOSE: Final = "compose"
 KUBERNETES: Final = "kubernetes"
+
+
+class Site:
+    """One variant of a project. Both revisions of a site have the same `key`.
+
+    One that `is_plain` consists of Kubernetes manifests as they are written.
+    """
+
+    def __init__(self, platform: str, project: Project, reading: Reading, *, is_plain: bool) -> None:
+        self.is_plain = is_plain
+        self.platform, self.project, self._reading = platform, project, reading
+        self.key = platform, project.file, project.variant
+        self.files = frozenset((project.file, *project.texts, *project.values)) - project.origins.keys()
+        self.environments = environments_of(words_of(f"{project.file} {project.variant}"))
+        self.objects = KubernetesObjects(project, project.objects)
+
+    def broker_in(self, container: Container) -> Broker | None:
+        """Read the broker that a container runs."""
+        with self._reading.entered():
+            return read_service(self.project, container, self._reading.workspace)
+
+    @cached_property
+    def clients(self) -> list[Client]:
+        """Return the containers that the site starts."""
+        by_name = {container.name: container for container in self.project.services}
+        clients = []
+        for container in self.project.services:
+            build = container.built_from
+            service = Service(
+                workloads=frozenset([container.replica_of or container.name]),
+                folder=built_folder(build.folder, build.dockerfile) if build else "",
+                platform=self.platform,
+                images=frozenset(() if build else [container.container.image_name]),
+            )
+            clients.append(Client(self, container, by_name.get(container.shares_network or "", container), service))
+        return clients
+
+    @cached_property
+    def sidecars(self) -> Mapping[str, list[Container]]:
+        """Return the containers that use the network of another one, by its name."""
+        sidecars = defaultdict(list)
+        for container in self.project.services:
+            sidecars[container.shares_network or ""].append(container)
+        return sidecars
+
+    @cached_property
+    def servers(self) -> dict[str, Server]:
+        """Return the servers by name. The first replica stands for all."""
+        servers: dict[str, Server] = {}
+        stacks = [(client.container, client.stack) for client in self.clients]
+        if self.platform == COMPOSE:
+            stacks += [(container, container) for container in self.project.stopped]
+        for container, stack in stacks:
+            server = self._server(container, stack)
+            if first := servers.get(server.name):
+                first.names, first.forwards = first.names | server.names, {**first.forwards, **server.forwards}
+            elif self.platform == COMPOSE or (not container.is_application and server.broker):
+                servers[server.name] = server
+        taken = {host for server in servers.values() for _, host in server.names}
+        for service in self.objects.services.values():
+            if service.name not in taken:
+                server = self._service_server(service)
+                servers[server.key] = server
+        return servers
+
+    @cached_property
+    def addresses(self) -> list[ContainerAddress]:
+        """Return the addresses of its containers."""
+        addresses: list[ContainerAddress] = []
+        for client in self.clients:
+            if client.container.container.image_name in key_table().other_images:
+                continue
+            variables, files = self.settings_of(client.container), self._embedded_settings(client)
+            addresses += (ContainerAddress(address, "variable", client) for address in addresses_in(variables))
+            addresses += (ContainerAddress(address, "setting", client) for address in addresses_in(files))
+        return addresses
+
+    @cached_property
+    def hosts_in_variables(self) -> Mapping[tuple[str, str], str]:
+        """Return the variables that hold only a host, by the name of their container and their `variable_key`."""
+        hosts = {}
+        for address, _, client in self.addresses:
+            host = address.host
+            variable = client.container.container.environment.get(host.key)
+            if variable and variable.value.lower() == host.value:
+                hosts[client.container.name, variable_key(host.key)] = host.value
+        return hosts
+
+    @cached_property
+    def selected_environments(self) -> frozenset[str]:
+        """Return the environments that its path, or a profile of one of its containers, names."""
+        return self.environments | environments_of(word for client in self.clients for word in client.profiles)
+
+    @property
+    def has_brokers(self) -> bool:
+        """Return whether it starts a broker that momlint can read."""
+        return any(server.broker for server in self.servers.values())
+
+    def setting(self, key: str, value: Sourced, group: Hashable = ()) -> Setting:
+        """Convert a value of a container."""
+        start, end = value.span
+        written = "".join(value.text.lines[start.line - 1 : end.line])
+        place = EditableSpan(*real_place(self.project, value.file, value.span))
+        return Setting(key, value.value, place, group, has_expression="$" in written)
+
+    def settings_of(self, container: Container) -> Iterator[Setting]:
+        """Yield the values of a container's variables and commands."""
+        for name, value in container.container.environment.items():
+            if name == "HOSTNAME" or name in container.injected:
+                continue
+            setting = self.setting(name, value, "environment")
+            if " " in value.value.replace(", ", ",").replace("; ", ";").strip() and not read_key(name).role:
+                yield from settings_in_words([setting._replace(group=name)])
+            else:
+                yield setting
+        for position, started in enumerate((container, *(container.init if self.platform == KUBERNETES else ()))):
+            words = (*started.container.entrypoint, *started.container.command)
+            yield from settings_in_words([self.setting("", word, position) for word in words])
+
+    def _embedded_settings(self, client: Client) -> Iterator[Setting]:
+        """Yield the values in the files that come from a ConfigMap, a Secret or a Compose ``configs`` entry."""
+        for mount in client.mounts:
+            content = mount.content
+            if content is None or not (is_settings(mount.target) or is_markup(mount.target)):
+                continue
+            for literal in literals_in(content.value, suffix_of(mount.target)):
+                setting = setting_of(literal, EditableSpan(content.source.file, content.span))
+                if ":" in setting.value or read_key(setting.key).role:  # Locating a value is slow.
+                    span = content.locate(literal.start, literal.start + len(literal.value))
+                    place = EditableSpan(*real_place(self.project, content.source.file, span))
+                    yield setting._replace(place=place, group=(posixpath.basename(mount.target), literal.document))
+
+    def _server(self, container: Container, stack: Container) -> Server:
+        started, build = container.container, container.built_from
+        at = container.definition.name.sourced() if container.definition else started.service
+        return Server(
+            name=container.replica_of or container.name,
+            site=self,
+            place=EditableSpan(*real_place(self.project, at.file, at.span)),
+            names=frozenset((network, host) for network, hosts in stack.networks.items() for host in hosts),
+            trait=(started.product, started.repository, bool(build)),
+            forwards=stack.ports,
+            namespace=_namespace_of(container),
+            container=container,
+            is_stopped=self.platform == COMPOSE and _has_no_replicas(container),
+        )
+
+    def _service_server(self, service: KubernetesService) -> Server:
+        selected = self.objects.selected_by(service)
+        ports = {port: forward.number for port, forward in service.ports.items()}
+        return Server(
+            name=service.name,
+            site=self,
+            place=service.place,
+            names=frozenset(("", host) for host in service.hosts),
+            trait=(frozenset(service.selector.items()), service.is_headless),
+            forwards={} if service.is_headless else dict.fromkeys(service.hosts, ports),
+            namespace=service.namespace,
+            kubernetes_service=service,
+            is_stopped=bool(selected) and all(workload.stopped_at for workload in selected),
+        )
 
 
 class Login(NamedTuple):
@@ -346,167 +506,6 @@ class ContainerAddress(NamedTuple):
     address: WrittenAddress
     source: Literal["variable", "setting"]
     client: Client
-
-
-class Site:
-    """One variant of a project. Both revisions of a site have the same `key`.
-
-    One that `is_plain` consists of Kubernetes manifests as they are written.
-    """
-
-    def __init__(self, platform: str, project: Project, reading: Reading, *, is_plain: bool) -> None:
-        self.is_plain = is_plain
-        self.platform, self.project, self._reading = platform, project, reading
-        self.key = platform, project.file, project.variant
-        self.files = frozenset((project.file, *project.texts, *project.values)) - project.origins.keys()
-        self.environments = environments_of(words_of(f"{project.file} {project.variant}"))
-        self.objects = KubernetesObjects(project, project.objects)
-
-    def broker_in(self, container: Container) -> Broker | None:
-        """Read the broker that a container runs."""
-        with self._reading.entered():
-            return read_service(self.project, container, self._reading.workspace)
-
-    @cached_property
-    def clients(self) -> list[Client]:
-        """Return the containers that the site starts."""
-        by_name = {container.name: container for container in self.project.services}
-        clients = []
-        for container in self.project.services:
-            build = container.built_from
-            service = Service(
-                workloads=frozenset([container.replica_of or container.name]),
-                folder=built_folder(build.folder, build.dockerfile) if build else "",
-                platform=self.platform,
-                images=frozenset(() if build else [container.container.image_name]),
-            )
-            clients.append(Client(self, container, by_name.get(container.shares_network or "", container), service))
-        return clients
-
-    @cached_property
-    def sidecars(self) -> Mapping[str, list[Container]]:
-        """Return the containers that use the network of another one, by its name."""
-        sidecars = defaultdict(list)
-        for container in self.project.services:
-            sidecars[container.shares_network or ""].append(container)
-        return sidecars
-
-    @cached_property
-    def servers(self) -> dict[str, Server]:
-        """Return the servers by name. The first replica stands for all."""
-        servers: dict[str, Server] = {}
-        stacks = [(client.container, client.stack) for client in self.clients]
-        if self.platform == COMPOSE:
-            stacks += [(container, container) for container in self.project.stopped]
-        for container, stack in stacks:
-            server = self._server(container, stack)
-            if first := servers.get(server.name):
-                first.names, first.forwards = first.names | server.names, {**first.forwards, **server.forwards}
-            elif self.platform == COMPOSE or (not container.is_application and server.broker):
-                servers[server.name] = server
-        taken = {host for server in servers.values() for _, host in server.names}
-        for service in self.objects.services.values():
-            if service.name not in taken:
-                server = self._service_server(service)
-                servers[server.key] = server
-        return servers
-
-    @cached_property
-    def addresses(self) -> list[ContainerAddress]:
-        """Return the addresses of its containers."""
-        addresses: list[ContainerAddress] = []
-        for client in self.clients:
-            if client.container.container.image_name in key_table().other_images:
-                continue
-            variables, files = self.settings_of(client.container), self._embedded_settings(client)
-            addresses += (ContainerAddress(address, "variable", client) for address in addresses_in(variables))
-            addresses += (ContainerAddress(address, "setting", client) for address in addresses_in(files))
-        return addresses
-
-    @cached_property
-    def hosts_in_variables(self) -> Mapping[tuple[str, str], str]:
-        """Return the variables that hold only a host, by the name of their container and their `variable_key`."""
-        hosts = {}
-        for address, _, client in self.addresses:
-            host = address.host
-            variable = client.container.container.environment.get(host.key)
-            if variable and variable.value.lower() == host.value:
-                hosts[client.container.name, variable_key(host.key)] = host.value
-        return hosts
-
-    @cached_property
-    def selected_environments(self) -> frozenset[str]:
-        """Return the environments that its path, or a profile of one of its containers, names."""
-        return self.environments | environments_of(word for client in self.clients for word in client.profiles)
-
-    @property
-    def has_brokers(self) -> bool:
-        """Return whether it starts a broker that momlint can read."""
-        return any(server.broker for server in self.servers.values())
-
-    def setting(self, key: str, value: Sourced, group: Hashable = ()) -> Setting:
-        """Convert a value of a container."""
-        start, end = value.span
-        written = "".join(value.text.lines[start.line - 1 : end.line])
-        place = EditableSpan(*real_place(self.project, value.file, value.span))
-        return Setting(key, value.value, place, group, has_expression="$" in written)
-
-    def settings_of(self, container: Container) -> Iterator[Setting]:
-        """Yield the values of a container's variables and commands."""
-        for name, value in container.container.environment.items():
-            if name == "HOSTNAME" or name in container.injected:
-                continue
-            setting = self.setting(name, value, "environment")
-            if " " in value.value.replace(", ", ",").replace("; ", ";").strip() and not read_key(name).role:
-                yield from settings_in_words([setting._replace(group=name)])
-            else:
-                yield setting
-        for number, started in enumerate((container, *(container.init if self.platform == KUBERNETES else ()))):
-            words = (*started.container.entrypoint, *started.container.command)
-            yield from settings_in_words([self.setting("", word, number) for word in words])
-
-    def _embedded_settings(self, client: Client) -> Iterator[Setting]:
-        """Yield the values in the files that come from a ConfigMap, a Secret or a Compose ``configs`` entry."""
-        for mount in client.mounts:
-            content = mount.content
-            if content is None or not (is_settings(mount.target) or is_markup(mount.target)):
-                continue
-            for literal in literals_in(content.value, suffix_of(mount.target)):
-                setting = setting_of(literal, EditableSpan(content.source.file, content.span))
-                if ":" in setting.value or read_key(setting.key).role:  # Locating a value is slow.
-                    span = content.locate(literal.start, literal.start + len(literal.value))
-                    place = EditableSpan(*real_place(self.project, content.source.file, span))
-                    yield setting._replace(place=place, group=(posixpath.basename(mount.target), literal.document))
-
-    def _server(self, container: Container, stack: Container) -> Server:
-        started, build = container.container, container.built_from
-        at = container.definition.name.sourced() if container.definition else started.service
-        return Server(
-            name=container.replica_of or container.name,
-            site=self,
-            place=EditableSpan(*real_place(self.project, at.file, at.span)),
-            names=frozenset((network, host) for network, hosts in stack.networks.items() for host in hosts),
-            trait=(started.product, started.repository, bool(build)),
-            forwards=stack.ports,
-            namespace=_namespace_of(container),
-            container=container,
-            is_stopped=self.platform == COMPOSE and _has_no_replicas(container),
-        )
-
-    def _service_server(self, service: KubernetesService) -> Server:
-        selected = self.objects.selected_by(service)
-        ports = {port: forward.number for port, forward in service.ports.items()}
-        return Server(
-            name=service.name,
-            site=self,
-            place=service.place,
-            names=frozenset(("", host) for host in service.hosts),
-            trait=(frozenset(service.selector.items()), service.is_headless),
-            forwards={} if service.is_headless else dict.fromkeys(service.hosts, ports),
-            namespace=service.namespace,
-            kubernetes_service=service,
-            is_stopped=bool(selected) and all(workload.stopped_at for workload in selected),
-        )
 
 
 def environments_of(words: Iterable[str]) -> frozenset[str]:

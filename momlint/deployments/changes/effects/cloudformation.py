@@ -1,9 +1,9 @@
-"""Decides what a stack update does to each resource.
+"""Decides what an update does to the queues and brokers of a CloudFormation or Serverless Framework stack.
+
+A scope is an outermost template, and an address is a logical id.
 
 CloudFormation creates a replacement before it deletes the old resource. It therefore cannot replace a resource under
 the same name. ``UpdateReplacePolicy`` keeps a replaced resource, and ``DeletionPolicy`` keeps a removed one.
-
-Lists the queues and brokers of stacks. A scope is an outermost template, and an address is a logical id.
 """
 
 from __future__ import annotations
@@ -36,6 +36,21 @@ from momlint.source.values import Invalid, Scalar, Table, Value, walk
 
 #: The functions whose placeholder does not identify their result.
 _OPAQUE = re.compile(r"Fn::(?!Sub$|Join$)")
+
+
+def read_stacks(
+    files: Mapping[str, str], access: Access, variables: Mapping[str, str], products: Products
+) -> ManagedObjects:
+    """Read templates and services. `files` gives the format of each."""
+    result = ManagedObjects()
+    for file, format_ in files.items():
+        try:
+            for tree in _trees(file, format_, access, variables_for(variables, file), products):
+                if tree[0].source.file not in result.scopes:
+                    result.extend(_objects_in(tree))
+        except (Invalid, OSError):  # The check of the file reports why.
+            result.unread.append(Unread(file))
+    return result
 
 
 def compare_stacks(old: ManagedObjects, new: ManagedObjects) -> Iterator[Change]:
@@ -106,21 +121,6 @@ def _successor(pair: ObjectPair, added: Sequence[ManagedObject]) -> ManagedObjec
         return edits, abs(managed.at.span.start.line - old.at.span.start.line)
 
     return min((managed for managed in candidates if managed.scope == pair.scope), key=distance, default=None)
-
-
-def read_stacks(
-    files: Mapping[str, str], access: Access, variables: Mapping[str, str], products: Products
-) -> ManagedObjects:
-    """Read templates and services. `files` gives the format of each."""
-    result = ManagedObjects()
-    for file, format_ in files.items():
-        try:
-            for tree in _trees(file, format_, access, variables_for(variables, file), products):
-                if tree[0].source.file not in result.scopes:
-                    result.extend(_objects_in(tree))
-        except (Invalid, OSError):  # The check of the file reports why.
-            result.unread.append(Unread(file))
-    return result
 
 
 def _trees(

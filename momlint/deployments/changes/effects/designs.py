@@ -1,12 +1,11 @@
-"""Compares the two revisions of a design as ``render`` does, with the plan of the base as the earlier plan.
+"""Compares the two revisions of a design, and settles the changes in the folder that ``render`` has written for it.
 
-Only an outcome with a `store` holds however the brokers are deployed. The others are limits of the written files.
+The comparison is that of ``render``, with the plan of the base as the earlier plan. Only an outcome with a `store`
+holds however the brokers are deployed. The others are limits of the written files.
 
-Settles the changes in a folder that ``render --to compose`` has written.
-
-``render`` has compared the plans, and its jobs and labels apply each change that it has accepted. So nothing in its
-unedited files is ignored, left behind or unchecked, and a broker that it retires keeps its volume. A lower limit keeps
-its finding, unless the comparison of the design has one.
+In a written folder, ``render`` has compared the plans, and its jobs and labels apply each change that it has accepted.
+So nothing in its unedited files is ignored, left behind or unchecked, and a broker that it retires keeps its volume. A
+lower limit keeps its finding, unless the comparison of the design has one.
 """
 
 from __future__ import annotations
@@ -59,6 +58,23 @@ def design_changes(olds: Sequence[LoadedTopology], news: Sequence[LoadedTopology
         except TooLarge:
             name = StoreName("design", old.topology.name)
             yield Change(ChangeEffect.UNCHECKED, _object(name, new, old.topology.place))
+
+
+def settled(changes: Iterable[Change], rendered: Collection[str]) -> Iterator[Change]:
+    """Yield the changes, with those as harmless that the next start applies from the `rendered` files."""
+    for change in changes:
+        if not rendered or change.effect not in _APPLIED_BY_THE_START:
+            yield change
+            continue
+        parts = [replace(change, edits=(edit,)) for edit in change.edits] or [change]
+        others = []
+        for part in parts:
+            if os.path.normpath(locate(part).file) in rendered:
+                yield replace(part, effect=ChangeEffect.HARMLESS)
+            else:
+                others.append(part)
+        if others:
+            yield replace(change, edits=tuple(edit for part in others for edit in part.edits))
 
 
 def _compared(old: LoadedTopology, new: LoadedTopology) -> Iterator[Change]:
@@ -132,23 +148,6 @@ def rendered_files(units: Iterable[Unit], base: BaseCopy, workspace: Workspace) 
         if COMPOSE_FILE not in edited:
             files.update(os.path.normpath(os.path.join(folder, path)) for path in {*old.files, *new.files} - edited)
     return files
-
-
-def settled(changes: Iterable[Change], rendered: Collection[str]) -> Iterator[Change]:
-    """Yield the changes, with those as harmless that the next start applies from the `rendered` files."""
-    for change in changes:
-        if not rendered or change.effect not in _APPLIED_BY_THE_START:
-            yield change
-            continue
-        parts = [replace(change, edits=(edit,)) for edit in change.edits] or [change]
-        others = []
-        for part in parts:
-            if os.path.normpath(locate(part).file) in rendered:
-                yield replace(part, effect=ChangeEffect.HARMLESS)
-            else:
-                others.append(part)
-        if others:
-            yield replace(change, edits=tuple(edit for part in others for edit in part.edits))
 
 
 def without_repeats(changes: Iterable[Change], of_designs: Iterable[Change], units: Iterable[Unit]) -> list[Change]:

@@ -1,6 +1,7 @@
-"""Words the line of ``changes.discard`` that accepts a loss, and finds a topology file in which that line counts.
+"""Finds who still names a store, and words the line of ``changes.discard`` that accepts its loss.
 
-Finds the names of stores in topology files and clients, and decides which objects they refer to.
+Topology files and clients name stores, and this module decides which objects those names refer to. `DiscardAdvice` also
+finds a topology file in which the new line counts.
 """
 
 from __future__ import annotations

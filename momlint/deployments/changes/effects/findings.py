@@ -1,8 +1,7 @@
-"""Names the broker containers of Terraform and CloudFormation, which ``check --base`` cannot compare.
+"""Reports each change at the edited line and with the old one, unless ``changes.discard`` accepts it.
 
-Reports changes as problems, at the edited line and with the old one, unless ``changes.discard`` accepts them.
-
-Words a change, and the safe way to make it.
+A problem describes the change, and the safe way to make it. ``check --base`` cannot compare the broker containers of
+Terraform and CloudFormation, so `edited_containers` only names them.
 """
 
 from __future__ import annotations
@@ -64,6 +63,30 @@ _CASCADE_REMEDIES = {
 }
 
 
+def problems_of(
+    changes: Sequence[Change], added: Sequence[Mention], uses: Sequence[Mention], advice: Callable[[Change], str]
+) -> list[Problem]:
+    """Return a problem for each change that is not accepted, and for each `added` ``discard`` entry without a change.
+
+    `advice` returns the instruction that accepts a loss.
+    """
+    changes = [*_reported(changes)]
+    used = {entry.at for entry in added if any(map(entry.is_about, changes))}
+    problems = [_unused(entry) for entry in added if entry.at not in used]
+    for change in changes:
+        problem = _problem(change)
+        use = next((use for use in uses if use.is_about(change)), None)
+        if change.effect is ChangeEffect.REMOVED and use and not kinds()[change.old.kind].is_broker:
+            problem = _still_used(problem, use)
+        elif change.effect in _DISCARDABLE and any(entry.is_about(change) for entry in added):
+            continue
+        elif change.effect in LOSSES:
+            problem = replace(problem, help=f"{problem.help}; {advice(change)}")
+        problems.append(problem)
+    # The environments of one root module often have the same change.
+    return [*{(problem.file, problem.span, problem.message): problem for problem in problems}.values()]
+
+
 def edited_containers(units: Iterable[Unit], edited: Collection[str], workspace: Workspace) -> Iterator[Problem]:
     """Yield each broker container that an edited Terraform file or CloudFormation template defines."""
     deployments = (unit for unit in units if isinstance(unit, Deployment) and not is_grouped(unit))
@@ -97,30 +120,6 @@ def _has_image(file: str, workspace: Workspace) -> bool:
 def needs_uses(changes: Sequence[Change]) -> bool:
     """Return whether the severity of a change depends on the names that clients and requirements use."""
     return any(change.effect is ChangeEffect.REMOVED for change in changes)
-
-
-def problems_of(
-    changes: Sequence[Change], added: Sequence[Mention], uses: Sequence[Mention], advice: Callable[[Change], str]
-) -> list[Problem]:
-    """Return a problem for each change that is not accepted, and for each `added` ``discard`` entry without a change.
-
-    `advice` returns the instruction that accepts a loss.
-    """
-    changes = [*_reported(changes)]
-    used = {entry.at for entry in added if any(map(entry.is_about, changes))}
-    problems = [_unused(entry) for entry in added if entry.at not in used]
-    for change in changes:
-        problem = _problem(change)
-        use = next((use for use in uses if use.is_about(change)), None)
-        if change.effect is ChangeEffect.REMOVED and use and not kinds()[change.old.kind].is_broker:
-            problem = _still_used(problem, use)
-        elif change.effect in _DISCARDABLE and any(entry.is_about(change) for entry in added):
-            continue
-        elif change.effect in LOSSES:
-            problem = replace(problem, help=f"{problem.help}; {advice(change)}")
-        problems.append(problem)
-    # The environments of one root module often have the same change.
-    return [*{(problem.file, problem.span, problem.message): problem for problem in problems}.values()]
 
 
 def _reported(changes: Iterable[Change]) -> Iterator[Change]:

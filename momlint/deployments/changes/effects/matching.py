@@ -1,13 +1,12 @@
 """Decides what happens to each object of the base when the new revision is applied.
 
+Each object is paired with the one that has its address in the new revision. An object may also have moved to another
+file, overlay or name.
+
 The tool deletes a store if its address is gone, or if an edit needs a new object. The store's *successor* is the object
 that declares its name afterwards. With a successor the store is recreated, and without one it is replaced or removed.
 
-Pairs each object of the base with the object that has its address in the new revision.
-
-Finds the objects that a broker deletes along with an exchange, a queue or a virtual host.
-
-Finds the successors of objects that may have moved to another file, overlay or name.
+A broker also deletes the *dependants* of an exchange, a queue or a virtual host.
 """
 
 from __future__ import annotations

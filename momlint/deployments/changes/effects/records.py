@@ -1,9 +1,10 @@
-"""Converts YAML documents and config files to flat fields, such as ``spec.template.spec.containers.kafka.image``.
-
-Defines the objects that a deploying tool manages, and the changes between two revisions of them.
+"""Defines the objects that a deploying tool manages, and the changes between two revisions of them.
 
 An object has two identities. Its *address* is what the tool tracks, such as ``kafka_topic.orders``. Its *name* is what
 the broker knows, such as ``orders.v1``. The records hold only plain data, so the cache can store them.
+
+`document_fields` converts a YAML document to the flat fields of an object, such as
+``spec.template.spec.containers.kafka.image``. `file_field` converts a config file.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
-"""Compares the fields of two revisions of one object, and looks up each edit in the table.
+"""Looks up the edits of an object in ``table.toml``, which says what each edit does to each kind of object.
 
-Loads ``table.toml``, which says what each edit does to each kind of object.
+`edits_by_effect` compares the fields of two revisions of one object.
 """
 
 from __future__ import annotations

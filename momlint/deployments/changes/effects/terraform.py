@@ -1,17 +1,11 @@
-"""Reads the stores of root modules. Each environment of a root module is one scope.
+"""Reads the stores that Terraform manages. Each environment of a root module is one scope.
 
-Lists the instances of the stores in a root module, each under its full address.
+- `InstanceReader` lists the instances of the stores in a root module, each under its full address.
+- `FieldReader` evaluates the arguments of a resource as flat fields, such as ``settings.arguments.x-queue-type``.
+- `StatementReader` reads what Terraform decides without evaluation: moves, removals, imports, protections and validity.
+- `SupplierSearch` finds the text that supplies a value, so that a finding can point at the edited line.
 
-Evaluates the arguments of a resource as flat fields, such as ``settings.arguments.x-queue-type``.
-
-Reads what Terraform decides without evaluation: moves, removals, imports, protections and validity.
-
-Lists the queues of a call of ``terraform-aws-modules/sqs/aws``, whose source is not in the repository.
-
-Finds the text that supplies a value, so that a finding can point at the edited line.
-
-``partitions = each.value.size`` with ``for_each = var.topics`` has three suppliers: these two expressions, and the
-entry ``size`` under the instance's key in the variable file.
+The source of ``terraform-aws-modules/sqs/aws`` is not in the repository, so `queues_of` lists the queues of its calls.
 """
 
 from __future__ import annotations
@@ -259,7 +253,11 @@ def _ignored_fields(block: HclBlock) -> Iterator[str]:
 
 
 class SupplierSearch(NamedTuple):
-    """Searches from one instance of `block`. `keys` are those of the instance and of its modules."""
+    """Searches from one instance of `block`. `keys` are those of the instance and of its modules.
+
+    ``partitions = each.value.size`` with ``for_each = var.topics`` has three suppliers: these two expressions, and the
+    entry ``size`` under the instance's key in the variable file.
+    """
 
     module: Module
     block: HclBlock

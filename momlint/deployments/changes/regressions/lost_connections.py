@@ -3,9 +3,8 @@
 Without a base, an address that leads to no broker counts as external. If it reached a broker in the base, and nothing
 can have taken that name, it now leads nowhere. Any other client that is no longer checked gets a note (MOM848).
 
-Decides whether a host name that led to a broker in the base now leads nowhere.
-
-Records which addresses of the work tree still lead to a broker. It opens no deployment, so it is cheap.
+`Reached` records which addresses of the work tree still lead to a broker. It opens no deployment, so it is cheap.
+`VacantNames` decides whether anything can have taken a name.
 """
 
 from __future__ import annotations
@@ -49,27 +48,6 @@ from momlint.readers.products.identification import broker_distribution
 _Location = tuple[str, Span]
 #: A finding locates this many of the other callers.
 _MAX_RELATED = 5
-
-
-class _Loss(NamedTuple):
-    """A client or a linking broker that keeps the address of a broker which is gone."""
-
-    caller: str
-    host: str
-    at: _Location
-    broker: str
-    #: The broker's definition in the base.
-    broker_at: _Location
-    doubt: str
-    is_client: bool
-
-
-class _Successor(NamedTuple):
-    """A client in the work tree. It has no `application` if momlint no longer finds a broker's address in it."""
-
-    project: Project
-    service: Service | None
-    application: Application | None
 
 
 class LostConnections:
@@ -321,6 +299,27 @@ class LostConnections:
         advice = "make sure that it still reaches a broker, or that it needs none"
         message = phrase("client-no-longer-checked", client=name, why=why)
         return Problem("MOM848", span, message, advice, file=file, data={"client": name})
+
+
+class _Loss(NamedTuple):
+    """A client or a linking broker that keeps the address of a broker which is gone."""
+
+    caller: str
+    host: str
+    at: _Location
+    broker: str
+    #: The broker's definition in the base.
+    broker_at: _Location
+    doubt: str
+    is_client: bool
+
+
+class _Successor(NamedTuple):
+    """A client in the work tree. It has no `application` if momlint no longer finds a broker's address in it."""
+
+    project: Project
+    service: Service | None
+    application: Application | None
 
 
 def _address_lines(client: Client) -> Iterator[tuple[tuple[str, int], Address]]:

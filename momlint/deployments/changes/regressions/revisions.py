@@ -1,6 +1,6 @@
 """Reads the deployments that a change touches, in both revisions. Nothing is read or checked twice, or unasked.
 
-Finds what a change adds to the text of its files. That covers the input which no reader expands.
+`Additions` finds what the change adds to the text of its files. That covers the input which no reader expands.
 """
 
 from __future__ import annotations

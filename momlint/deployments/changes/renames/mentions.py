@@ -1,6 +1,6 @@
-"""Finds the mentions in a file, and those that an edit replaces in place.
+"""Finds the mentions of names in a file, and those that an edit replaces in place.
 
-Decides whether the text that leads to a literal shows a name at a broker.
+A *mention* is a literal with a *cue*: the text that leads to it shows that it is a name at a broker.
 """
 
 from __future__ import annotations
@@ -62,13 +62,6 @@ class NameMention(NamedTuple):
     secret_key: str = ""
 
 
-class Replacement(NamedTuple):
-    """A mention, and the name that the base has in its place."""
-
-    old_name: str
-    mention: NameMention
-
-
 def mentions_in(file: str, lines: Sequence[str]) -> Iterator[NameMention]:
     """Yield the mentions in the lines of a file."""
     text, suffix = Text("\n".join(lines)), suffix_of(file)
@@ -122,6 +115,13 @@ def replacements_in(file: str, old_lines: Sequence[str], new_lines: Sequence[str
             for slot, after in _by_slot(new, gained, block.new).items():
                 if len(before[slot]) == len(after):
                     yield from map(Replacement, (mention.name for mention in before[slot]), after)
+
+
+class Replacement(NamedTuple):
+    """A mention, and the name that the base has in its place."""
+
+    old_name: str
+    mention: NameMention
 
 
 def showing_only(spans: Sequence[Span], file: str, lines: Sequence[str]) -> SourceLines:

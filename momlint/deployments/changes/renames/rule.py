@@ -1,8 +1,7 @@
 """MOM850: a change replaces a name in one service, another service keeps the old name, and none has the new one.
 
-Indexes names and mentions, so that a change which renames something in every file takes linear time.
-
-Adds what the deployments show about a mention: its client, its direction and its brokers.
+`DeployedNames` adds what the deployments show about a mention: its client, its direction and its brokers. Names and
+mentions have indexes, so that a change which renames something in every file takes linear time.
 """
 
 from __future__ import annotations
@@ -88,6 +87,25 @@ class OneSidedRename(NamedTuple):
         if broken or (_is_shown_route(edited, kept) and not self.is_partial):
             return graded(problem)
         return graded(problem, "one of these mentions is unused, or the two sides exchange no messages")
+
+
+def one_sided_renames(
+    replacements: Sequence[Replacement], mentions: Sequence[NameMention], deployed: DeployedNames
+) -> Iterator[OneSidedRename]:
+    """Yield one rename for each old name and service. `mentions` are those of the work tree."""
+    placed, bindings = MentionIndex(map(deployed.placed, mentions)), MentionIndex(deployed.bindings)
+    edits = [Replacement(old_name, deployed.placed(mention)) for old_name, mention in replacements]
+    reported: dict[str, MentionIndex] = defaultdict(MentionIndex)
+    for old_name, edited in sorted(edits, key=lambda edit: not edit.mention.is_shown):
+        earlier = reported[old_name].near(edited)
+        if any(edited.service.is_same(other.service) and _may_meet(edited, other, deployed) for other in earlier):
+            continue
+        nearby = _Nearby(edited, placed, deployed)
+        if _is_overridden(edited, nearby):
+            continue
+        if rename := _rename(old_name, edited, nearby, _Nearby(edited, bindings, deployed)):
+            reported[old_name].add(edited)
+            yield rename
 
 
 class MentionIndex:
@@ -208,25 +226,6 @@ class _Nearby(NamedTuple):
         """Yield those that set one of some variables."""
         candidates = self.mentions.setting(variables, self.edited)
         return (mention for mention in candidates if _may_meet(self.edited, mention, self.deployed))
-
-
-def one_sided_renames(
-    replacements: Sequence[Replacement], mentions: Sequence[NameMention], deployed: DeployedNames
-) -> Iterator[OneSidedRename]:
-    """Yield one rename for each old name and service. `mentions` are those of the work tree."""
-    placed, bindings = MentionIndex(map(deployed.placed, mentions)), MentionIndex(deployed.bindings)
-    edits = [Replacement(old_name, deployed.placed(mention)) for old_name, mention in replacements]
-    reported: dict[str, MentionIndex] = defaultdict(MentionIndex)
-    for old_name, edited in sorted(edits, key=lambda edit: not edit.mention.is_shown):
-        earlier = reported[old_name].near(edited)
-        if any(edited.service.is_same(other.service) and _may_meet(edited, other, deployed) for other in earlier):
-            continue
-        nearby = _Nearby(edited, placed, deployed)
-        if _is_overridden(edited, nearby):
-            continue
-        if rename := _rename(old_name, edited, nearby, _Nearby(edited, bindings, deployed)):
-            reported[old_name].add(edited)
-            yield rename
 
 
 def may_mention(file: str, text: str, names: Collection[str]) -> bool:

@@ -3,8 +3,6 @@
 The deployed links always count. A written link gives them its id, latency and availability. It counts itself only for
 what it adds to them, and in a design only if no file can show it.
 
-Finds what a written link adds to the deployed links with the same ends, so that no path counts twice.
-
 For example, a written link for ``a/#`` and ``b/#`` adds only ``b/#`` to a bridge that forwards ``a/#``. Filters are
 compared one by one, so a filter stays if only several others together cover it.
 """
@@ -38,53 +36,6 @@ if TYPE_CHECKING:
     from momlint.model.facts.stores import Cluster
     from momlint.model.topology.model import BrokerEntry, LinkEntry
     from momlint.model.topology.resolution.link_kinds import KindLowering, LoweredLink
-
-
-def designed_clusters(
-    context: ResolutionContext, clusters: Sequence[Cluster], written: int
-) -> dict[str, Sequence[str]]:
-    """Return the servers of each cluster that the first `written` documents declare as one broker."""
-    designed = {name for number, model in context.models if number < written for name in model.brokers or ()}
-    deployed = {name for number, model in context.models if number >= written for name in model.brokers or ()}
-    names = designed - deployed
-    return {name: servers for name, servers in servers_by_cluster(clusters).items() if name in names}
-
-
-def required_clusters(
-    context: ResolutionContext, clusters: Sequence[Cluster], written: int
-) -> dict[str, Sequence[str]]:
-    """Return the servers of each cluster that the first `written` documents name, if they are no design."""
-    names = written_names(context.documents[:written])
-    names.update(name for number, model in context.models if number < written for name in model.brokers or ())
-    return {name: servers for name, servers in servers_by_cluster(clusters).items() if name in names}
-
-
-def as_designed(context: ResolutionContext, clusters: Sequence[Cluster]) -> Iterator[Cluster]:
-    """Yield the deployed clusters with what a design says of those that it declares.
-
-    Their clients move between the servers, if these tell a client of each other. The design may accept their loss.
-    """
-    failures = [model.failures for _, model in context.models if model.failures]
-    unprotected = {name for section in failures for name in section.unprotected or ()}
-    without_zone = _without_zone(context)
-    for cluster in clusters:
-        if cluster.name in context.origins.members:
-            is_shared = cluster.has_shared_address or bool(cluster.advertises_to)
-            yield cluster._replace(has_shared_address=is_shared, is_unprotected=cluster.name in unprotected)
-        elif cluster.name in without_zone and len(cluster.members) == 1:
-            yield cluster._replace(is_outside_zones=True)
-        else:
-            yield cluster
-
-
-def _without_zone(context: ResolutionContext) -> set[str]:
-    """Return the single brokers that have no ``zone``, if the design gives one to any other broker."""
-    members = context.origins.members
-    entries = [item for _, model in context.models if model.design for item in (model.brokers or {}).items()]
-    zoned = {name for name, entry in entries if entry and entry.zone}
-    if not zoned and not any(member.entry.zone for own in members.values() for member in own):
-        return set()
-    return {name for name, _ in entries}.difference(zoned, members)
 
 
 class DesignResolver:
@@ -327,6 +278,53 @@ class DesignResolver:
         if any(link.id in deployed for link in additions):  # The facts of the configuration are stored by id.
             additions = [replace(link, id=f"{link.id} (written)") for link in additions]
         return [self._links.add(link, has_id=bool(self._entries[written.place].id)) for link in additions]
+
+
+def designed_clusters(
+    context: ResolutionContext, clusters: Sequence[Cluster], written: int
+) -> dict[str, Sequence[str]]:
+    """Return the servers of each cluster that the first `written` documents declare as one broker."""
+    designed = {name for number, model in context.models if number < written for name in model.brokers or ()}
+    deployed = {name for number, model in context.models if number >= written for name in model.brokers or ()}
+    names = designed - deployed
+    return {name: servers for name, servers in servers_by_cluster(clusters).items() if name in names}
+
+
+def required_clusters(
+    context: ResolutionContext, clusters: Sequence[Cluster], written: int
+) -> dict[str, Sequence[str]]:
+    """Return the servers of each cluster that the first `written` documents name, if they are no design."""
+    names = written_names(context.documents[:written])
+    names.update(name for number, model in context.models if number < written for name in model.brokers or ())
+    return {name: servers for name, servers in servers_by_cluster(clusters).items() if name in names}
+
+
+def as_designed(context: ResolutionContext, clusters: Sequence[Cluster]) -> Iterator[Cluster]:
+    """Yield the deployed clusters with what a design says of those that it declares.
+
+    Their clients move between the servers, if these tell a client of each other. The design may accept their loss.
+    """
+    failures = [model.failures for _, model in context.models if model.failures]
+    unprotected = {name for section in failures for name in section.unprotected or ()}
+    without_zone = _without_zone(context)
+    for cluster in clusters:
+        if cluster.name in context.origins.members:
+            is_shared = cluster.has_shared_address or bool(cluster.advertises_to)
+            yield cluster._replace(has_shared_address=is_shared, is_unprotected=cluster.name in unprotected)
+        elif cluster.name in without_zone and len(cluster.members) == 1:
+            yield cluster._replace(is_outside_zones=True)
+        else:
+            yield cluster
+
+
+def _without_zone(context: ResolutionContext) -> set[str]:
+    """Return the single brokers that have no ``zone``, if the design gives one to any other broker."""
+    members = context.origins.members
+    entries = [item for _, model in context.models if model.design for item in (model.brokers or {}).items()]
+    zoned = {name for name, entry in entries if entry and entry.zone}
+    if not zoned and not any(member.entry.zone for own in members.values() for member in own):
+        return set()
+    return {name for name, _ in entries}.difference(zoned, members)
 
 
 def _counterparts(written: Link, parallel: Sequence[Link], deployed: Sequence[Link]) -> Sequence[Link]:

@@ -1,6 +1,4 @@
-"""Adds where the clients and links of a bridged topology may be during and after a failure.
-
-Moves the publishers and subscribers of a backup broker to its primary.
+"""Adds where the clients and links of a bridged topology may be before, during and after a failure.
 
 A backup serves no clients while its primary runs. Its nodes are therefore *idle*, and the *active* nodes of the primary
 represent both brokers of the pair. A requirement that names the backup is checked at the primary.

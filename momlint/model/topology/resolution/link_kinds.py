@@ -1,17 +1,11 @@
-"""Replaces the written links that have a ``kind`` with the links that the product's own files would give.
+"""Checks the ``kind`` of each written link, and replaces the link with those that the product's own files would give.
 
 For example, ``{between: [van, hub-1], kind: leaf}`` becomes a link in each direction, with the other servers of the
 hub's cluster as standbys. The product's linker decides that (see `momlint.model.network.designed`). Each resulting
 link keeps the place, the latency and the availability of the written one.
 
-Checks that the ``kind`` of each link fits the topology's product, and that its other keys fit the kind.
-
-Limits the links that NATS servers discover. A chain of routes and gateways becomes a full mesh.
-
-Lets the parallel links of a kind that `LinkKind.shares_queue` compete for their messages.
-
-Two federation links from one broker to another read the same queue at the upstream. A message therefore crosses only
-one of them, and the other takes over after a failure.
+The kind must fit the topology's product, and the link's other keys must fit the kind. NATS servers turn a chain of
+routes and gateways into a full mesh, so `oversized_mesh` limits the links that they discover.
 """
 
 from __future__ import annotations
@@ -376,62 +370,6 @@ class KindLowering:
         return faults
 
 
-def _located(filters: Sequence[LinkFilter], written: Link) -> tuple[LinkFilter, ...]:
-    """Move the lowered filters to the written ones. The directions of a two-way link share the whole list."""
-    if written.filters is None:
-        return tuple([entry._replace(place=written.place) for entry in filters])
-    whole_list = written.place.below("topics")
-    if not written.one_way:
-        return tuple([entry._replace(place=whole_list) for entry in filters])
-    places = {(own.filter, own.deny): own.place for own in reversed(written.filters)}
-    located = []
-    for entry in filters:
-        place = places.get((entry.filter, entry.deny), written.place if entry.deny else whole_list)
-        located.append(entry._replace(place=place))
-    return tuple(located)
-
-
-def _has_measures(link: Link) -> bool:
-    return bool(link.has_latency or link.latency_ms or link.latency_ms_back) or link.availability is not None
-
-
-def _with_measures(link: Link, written: Sequence[Link], brokers: Sequence[Broker]) -> Link:
-    """Give a one-way link the worst latency and availability of the `written` links that it stands for.
-
-    At the hub of one of them, it has the latency of that one.
-    """
-    latencies = []
-    for part in written:
-        back = part.latency_ms if part.latency_ms_back is None else part.latency_ms_back
-        if link.tail == part.tail or link.head == part.head:
-            latencies.append(part.latency_ms)
-        elif link.tail == part.head or link.head == part.tail:
-            latencies.append(back)
-        else:
-            latencies += part.latency_ms, back
-    wiring, hubs = link.wiring, [part.head for part in written]
-    if len(set(latencies)) > 1 and len(hubs) == len(latencies):
-        # The links of a leaf node to the servers of one cluster.
-        for hub, latency in sorted(zip(hubs, latencies, strict=True)):
-            name = brokers[hub].id
-            wiring = wiring.with_variant((wiring.variant_at(name) or Variant(name))._replace(latency_ms=latency))
-    return replace(
-        link,
-        wiring=wiring,
-        latency_ms=max(latencies),
-        has_latency=all(part.has_latency for part in written),
-        availability=min((part.availability for part in written if part.availability is not None), default=None),
-    )
-
-
-class _Mistake(NamedTuple):
-    """The wording of a finding. All links with the same one share a finding."""
-
-    code: str
-    message: str
-    help: str
-
-
 class KindCheck:
     """Finds the written links whose behaviour a product decides. The first `written` documents are written."""
 
@@ -515,6 +453,62 @@ class KindCheck:
         return _Mistake("MOM206", phrase("link-of-other-product", owner=kind.product, product=product), help_)
 
 
+def _located(filters: Sequence[LinkFilter], written: Link) -> tuple[LinkFilter, ...]:
+    """Move the lowered filters to the written ones. The directions of a two-way link share the whole list."""
+    if written.filters is None:
+        return tuple([entry._replace(place=written.place) for entry in filters])
+    whole_list = written.place.below("topics")
+    if not written.one_way:
+        return tuple([entry._replace(place=whole_list) for entry in filters])
+    places = {(own.filter, own.deny): own.place for own in reversed(written.filters)}
+    located = []
+    for entry in filters:
+        place = places.get((entry.filter, entry.deny), written.place if entry.deny else whole_list)
+        located.append(entry._replace(place=place))
+    return tuple(located)
+
+
+def _has_measures(link: Link) -> bool:
+    return bool(link.has_latency or link.latency_ms or link.latency_ms_back) or link.availability is not None
+
+
+def _with_measures(link: Link, written: Sequence[Link], brokers: Sequence[Broker]) -> Link:
+    """Give a one-way link the worst latency and availability of the `written` links that it stands for.
+
+    At the hub of one of them, it has the latency of that one.
+    """
+    latencies = []
+    for part in written:
+        back = part.latency_ms if part.latency_ms_back is None else part.latency_ms_back
+        if link.tail == part.tail or link.head == part.head:
+            latencies.append(part.latency_ms)
+        elif link.tail == part.head or link.head == part.tail:
+            latencies.append(back)
+        else:
+            latencies += part.latency_ms, back
+    wiring, hubs = link.wiring, [part.head for part in written]
+    if len(set(latencies)) > 1 and len(hubs) == len(latencies):
+        # The links of a leaf node to the servers of one cluster.
+        for hub, latency in sorted(zip(hubs, latencies, strict=True)):
+            name = brokers[hub].id
+            wiring = wiring.with_variant((wiring.variant_at(name) or Variant(name))._replace(latency_ms=latency))
+    return replace(
+        link,
+        wiring=wiring,
+        latency_ms=max(latencies),
+        has_latency=all(part.has_latency for part in written),
+        availability=min((part.availability for part in written if part.availability is not None), default=None),
+    )
+
+
+class _Mistake(NamedTuple):
+    """The wording of a finding. All links with the same one share a finding."""
+
+    code: str
+    message: str
+    help: str
+
+
 def _filter_mistakes(link: Link, kind: LinkKind) -> Iterator[tuple[Place, _Mistake]]:
     """Yield the filters that the product cannot have. It has a list of allowed topics, and one of denied topics."""
     has_allowed = False
@@ -569,6 +563,9 @@ def share_queues(
 
     Report and remove each link that has only some topics in common with an earlier one, and
     return whether there are none.
+
+    Two federation links from one broker to another read the same queue at the upstream. A message therefore crosses
+    only one of them, and the other takes over after a failure.
     """
     parallel: dict[tuple[str, int, int], list[Link]] = defaultdict(list)
     for links in lowered:

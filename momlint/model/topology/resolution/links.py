@@ -1,12 +1,6 @@
-"""Resolves links, reports duplicates and self-links, and finds links by name.
+"""Resolves links with their backlogs and connections, and finds links by name.
 
-Resolves ``backlog``, and reports the uses of it, ``max_outage`` and ``rate`` that cannot have a meaning.
-
-Gives each pair of brokers its own connection, if the written links of a product share a ``connection`` name.
-
-A bridge has one peer at a time. ``{from: gw, to: [main, backup], connection: uplink}`` is therefore two bridges.
-Each has its own queue and fails alone, and split horizon does not apply between them.
-Without a product, the name keeps joining all its links, because that is how a file describes the mesh of a cluster.
+It reports duplicates, self-links, and the uses of ``backlog``, ``max_outage`` and ``rate`` that cannot have a meaning.
 """
 
 from __future__ import annotations
@@ -38,55 +32,6 @@ if TYPE_CHECKING:
 
 
 _ONE_LINK = "remove one link, or give each parallel link a unique `id`"
-
-
-class LinkFacts(NamedTuple):
-    """What the products state about their links, and a document cannot. Each mapping is by link id."""
-
-    choices: Mapping[str, Choice] = {}
-    address_choices: Mapping[str, tuple[AddressChoice, ...]] = {}
-    selectors: Mapping[str, LinkSelector] = {}
-    wirings: Mapping[str, Wiring] = {}
-
-    @classmethod
-    def of(cls, lowered: LoweredConfiguration) -> LinkFacts:
-        """Return the facts of a network."""
-        return cls(lowered.choices, lowered.address_choices, lowered.selectors, lowered.wirings)
-
-
-@dataclass(slots=True)
-class LinkNames:
-    """Indexes links by name and by endpoints. Keys of `both_ways` have the smaller broker index first."""
-
-    #: The first link with each explicit or generated name.
-    by_id: dict[str, int] = field(default_factory=dict)
-    by_given_id: dict[str, list[int]] = field(default_factory=dict)
-    both_ways: dict[tuple[int, int], list[int]] = field(default_factory=dict)
-    one_way: dict[tuple[int, int], list[int]] = field(default_factory=dict)
-    #: The first link, and the first link without an id, for each (tail, head, one_way).
-    first: dict[tuple[int, int, bool], int] = field(default_factory=dict)
-    first_unnamed: dict[tuple[int, int, bool], int] = field(default_factory=dict)
-    #: Links with an explicit id.
-    given: set[int] = field(default_factory=set)
-    #: Links already reported as duplicates.
-    reported: set[int] = field(default_factory=set)
-    #: The deployed links that stand for each ``connection`` of a design.
-    by_designed_connection: dict[str, list[int]] = field(default_factory=dict)
-    #: The ids and endpoints of links that were declared but dropped because of an error.
-    dropped_ids: set[str] = field(default_factory=set)
-    dropped_ends: set[frozenset[str]] = field(default_factory=set)
-
-
-def endpoint_splits(text: str, separator: str) -> list[tuple[str, str]]:
-    """Return every split of `text` at `separator` into two non-empty names, also without the spaces beside it."""
-    splits: list[tuple[str, str]] = []
-    start = text.find(separator, 1)
-    while start != -1:
-        left, right = text[:start], text[start + len(separator) :]
-        if right:
-            splits += dict.fromkeys([(left, right), (left.rstrip(), right.lstrip())])
-        start = text.find(separator, start + 1)
-    return splits
 
 
 class Links:
@@ -426,6 +371,55 @@ class Links:
         return Place(link.place.document, (*link.place.path, "to" if link.one_way else "between"), "value")
 
 
+class LinkFacts(NamedTuple):
+    """What the products state about their links, and a document cannot. Each mapping is by link id."""
+
+    choices: Mapping[str, Choice] = {}
+    address_choices: Mapping[str, tuple[AddressChoice, ...]] = {}
+    selectors: Mapping[str, LinkSelector] = {}
+    wirings: Mapping[str, Wiring] = {}
+
+    @classmethod
+    def of(cls, lowered: LoweredConfiguration) -> LinkFacts:
+        """Return the facts of a network."""
+        return cls(lowered.choices, lowered.address_choices, lowered.selectors, lowered.wirings)
+
+
+@dataclass(slots=True)
+class LinkNames:
+    """Indexes links by name and by endpoints. Keys of `both_ways` have the smaller broker index first."""
+
+    #: The first link with each explicit or generated name.
+    by_id: dict[str, int] = field(default_factory=dict)
+    by_given_id: dict[str, list[int]] = field(default_factory=dict)
+    both_ways: dict[tuple[int, int], list[int]] = field(default_factory=dict)
+    one_way: dict[tuple[int, int], list[int]] = field(default_factory=dict)
+    #: The first link, and the first link without an id, for each (tail, head, one_way).
+    first: dict[tuple[int, int, bool], int] = field(default_factory=dict)
+    first_unnamed: dict[tuple[int, int, bool], int] = field(default_factory=dict)
+    #: Links with an explicit id.
+    given: set[int] = field(default_factory=set)
+    #: Links already reported as duplicates.
+    reported: set[int] = field(default_factory=set)
+    #: The deployed links that stand for each ``connection`` of a design.
+    by_designed_connection: dict[str, list[int]] = field(default_factory=dict)
+    #: The ids and endpoints of links that were declared but dropped because of an error.
+    dropped_ids: set[str] = field(default_factory=set)
+    dropped_ends: set[frozenset[str]] = field(default_factory=set)
+
+
+def endpoint_splits(text: str, separator: str) -> list[tuple[str, str]]:
+    """Return every split of `text` at `separator` into two non-empty names, also without the spaces beside it."""
+    splits: list[tuple[str, str]] = []
+    start = text.find(separator, 1)
+    while start != -1:
+        left, right = text[:start], text[start + len(separator) :]
+        if right:
+            splits += dict.fromkeys([(left, right), (left.rstrip(), right.lstrip())])
+        start = text.find(separator, start + 1)
+    return splits
+
+
 def resolve_backlogs(
     context: ResolutionContext, entry: LinkEntry, link: Place, ends: tuple[str, str]
 ) -> tuple[Backlog, ...]:
@@ -544,6 +538,10 @@ def separate_bridges(topology: Topology, written: int) -> None:
 
     The documents from number `written` on come from configuration files. Call this after the scenarios are resolved,
     so that the written name still stands for all its links there.
+
+    A bridge has one peer at a time. ``{from: gw, to: [main, backup], connection: uplink}`` is therefore two bridges.
+    Each has its own queue and fails alone, and split horizon does not apply between them.
+    Without a product, the name keeps joining all its links, because that is how a file describes the mesh of a cluster.
     """
     if topology.product is None or topology.protocol != "relay":
         return

@@ -1,4 +1,6 @@
-"""Lets the entries of a bridged topology share their publishers, where their topics overlap.
+"""Lets the entries of ``topics`` share their publishers, where their topics overlap.
+
+In a bridged topology,
 
     "md/eu/#": {publishers: [fra], subscribers: [lon]}
     "md/+/fx": {publishers: [nyc], subscribers: [chi]}
@@ -6,12 +8,9 @@
 also requires ``md/eu/fx`` from ``fra`` to ``chi``, and from ``nyc`` to ``lon``. Links have filters, so each overlap
 becomes an entry of its own. The matches of one written entry stay apart.
 
-Lets the entries of a routed topology share their publishers, where their topics are equal or overlap.
-
-A subscriber of ``prices/+/fx`` must also receive what is published as ``prices/north/#``. Its entry therefore gets the
-publishers of the other entry, so that its own budgets apply to these routes.
-
-The matches of one written entry with one plain topic stay apart, because its variables pair their brokers on purpose.
+In a routed topology, a subscriber of ``prices/+/fx`` must also receive what is published as ``prices/north/#``. Its
+entry therefore gets the publishers of the other entry, so that its own budgets apply to these routes. The matches of
+one written entry with one plain topic stay apart, because its variables pair their brokers on purpose.
 """
 
 from __future__ import annotations
@@ -47,22 +46,6 @@ if TYPE_CHECKING:
 MAX_OVERLAPS = 100_000
 
 
-@dataclass(slots=True)
-class _Source:
-    """The matches of one written entry that publish one filter. They all have the `subscribers`."""
-
-    name: str
-    subscribers: set[int]
-    #: The distinct values of their ``tolerate``.
-    tolerances: set[Tolerate | None] = field(default_factory=set)
-    #: The distinct pairs of their ``replicas`` and ``min_insync_replicas``.
-    copies: set[tuple[int | None, int | None]] = field(default_factory=set)
-    publishers: dict[int, None] = field(default_factory=dict)
-    prohibitions: list[ForbiddenBrokers] = field(default_factory=list)
-    #: The subscribers of the entries that have got its publishers.
-    listeners: dict[int, None] = field(default_factory=dict)
-
-
 def add_overlaps(context: ResolutionContext, topology: Topology, design: Design | None) -> None:
     """Add an entry for each overlap. These replace an entry that has no publishers of its own.
 
@@ -90,6 +73,44 @@ def add_overlaps(context: ResolutionContext, topology: Topology, design: Design 
             return
     topology.topics = [overlaps.with_listeners(topic) for topic in topics]
     topology.sharing = overlaps.sharing
+
+
+def resolve_wildcard_subscribers(context: ResolutionContext, topology: Topology) -> None:
+    """Give each entry of a routed topology the publishers that it overlaps, and its `wildcard_subscribers`."""
+    syntax = topology.key_syntax
+    is_syntax_stated = any("routing.syntax" in document.order for document in context.documents)
+    by_filter = _by_filter(context, topology.topics)
+    index = TopicIndex(by_filter, syntax)
+    completed: dict[str, Topic] = {}
+    for text, by_entry in by_filter.items():
+        overlapping = index.overlapping(text)
+        for written, topics in by_entry.items():
+            shared = _Shared()
+            if mistake := _mistake(text, syntax, topics[0].place.key, is_syntax_stated=is_syntax_stated):
+                context.drafts.append(mistake)
+                shared.is_incomplete = True
+            for other in overlapping:
+                for other_written, entries in by_filter[other].items():
+                    if other_written != written or is_filter(text, syntax):
+                        shared.add(entries, is_covering=covers(other, text, syntax))
+            completed.update(_completed(written, topics, shared))
+    topology.topics = [completed[topic.name] for topic in topology.topics]
+
+
+@dataclass(slots=True)
+class _Source:
+    """The matches of one written entry that publish one filter. They all have the `subscribers`."""
+
+    name: str
+    subscribers: set[int]
+    #: The distinct values of their ``tolerate``.
+    tolerances: set[Tolerate | None] = field(default_factory=set)
+    #: The distinct pairs of their ``replicas`` and ``min_insync_replicas``.
+    copies: set[tuple[int | None, int | None]] = field(default_factory=set)
+    publishers: dict[int, None] = field(default_factory=dict)
+    prohibitions: list[ForbiddenBrokers] = field(default_factory=list)
+    #: The subscribers of the entries that have got its publishers.
+    listeners: dict[int, None] = field(default_factory=dict)
 
 
 def _unserved(topic: Topic, added: Sequence[Topic]) -> Topic | None:
@@ -224,28 +245,6 @@ class _Shared:
             if is_covering:
                 self.covering_subscribers.update(dict.fromkeys(entry.subscribers))
             self.is_incomplete |= entry.incomplete
-
-
-def resolve_wildcard_subscribers(context: ResolutionContext, topology: Topology) -> None:
-    """Give each entry of a routed topology the publishers that it overlaps, and its `wildcard_subscribers`."""
-    syntax = topology.key_syntax
-    is_syntax_stated = any("routing.syntax" in document.order for document in context.documents)
-    by_filter = _by_filter(context, topology.topics)
-    index = TopicIndex(by_filter, syntax)
-    completed: dict[str, Topic] = {}
-    for text, by_entry in by_filter.items():
-        overlapping = index.overlapping(text)
-        for written, topics in by_entry.items():
-            shared = _Shared()
-            if mistake := _mistake(text, syntax, topics[0].place.key, is_syntax_stated=is_syntax_stated):
-                context.drafts.append(mistake)
-                shared.is_incomplete = True
-            for other in overlapping:
-                for other_written, entries in by_filter[other].items():
-                    if other_written != written or is_filter(text, syntax):
-                        shared.add(entries, is_covering=covers(other, text, syntax))
-            completed.update(_completed(written, topics, shared))
-    topology.topics = [completed[topic.name] for topic in topology.topics]
 
 
 def _mistake(text: str, syntax: KeySyntax, place: Place, *, is_syntax_stated: bool) -> Draft | None:

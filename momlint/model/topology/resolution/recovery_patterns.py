@@ -10,9 +10,8 @@
 Each colour ranks the routes that apply in it by `Precedence`. If neither of two routes wins, both keep the colour, and
 MOM404 reports them. Such a route does not apply while its broker or its destination has failed.
 
-Expands default and wildcard recovery routes into arrays, with one row for each broker and destination.
-
-Two default routes on each of 2,000 brokers stand for eight million rows, so no row is an object.
+Two default routes on each of 2,000 brokers stand for eight million rows. `RouteArrays` therefore holds default and
+wildcard routes as arrays, with one row for each broker and destination.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
-"""Resolves the routing protocol, its reaction to failures and the failover targets.
+"""Resolves the routing protocol, the product, the uplinks, the reaction to failures and the failover targets.
 
-Resolves ``routing.product`` and ``routing.uplinks``, and reports a product that does not fit (MOM206).
+A ``routing.product`` that does not fit the topology gets MOM206.
 """
 
 from __future__ import annotations
@@ -38,6 +38,28 @@ def resolve_protocol(context: ResolutionContext) -> Literal["shortest-path", "ta
             else:
                 context.report_duplicate("`routing.protocol`", place, protocol_place)
     return protocol or "shortest-path"
+
+
+def resolve_product(context: ResolutionContext, topology: Topology, deployed: Collection[str], written: int) -> None:
+    """Set the product and the uplinks of a topology.
+
+    `deployed` holds the products of the configuration files. The documents from number `written` on come from those.
+    """
+    for place, routing in _stating(context, "product", written):
+        product = topology.product = str(routing.product)
+        topology.uplinks = FORWARDING[product].uplinks
+        if place.document < written < len(context.documents):
+            topology.syntax = FORWARDING[product].syntax  # The files of routers state none. Any stated one comes later.
+        if deployed and topology.links and not is_deployed(product, deployed) and place.document < written:
+            message = phrase("product-not-deployed", product=product)
+            context.drafts.append(Draft("MOM206", place, message, "correct or remove `product`"))
+        elif not deployed and not context.is_routing_unread() and not _has_protocol(product, topology):
+            help_ = "remove `protocol`, because `product` supplies it"
+            context.drafts.append(Draft("MOM206", place, _other_protocol(product, topology), help_))
+    for _, routing in _stating(context, "uplinks", written):
+        topology.uplinks = routing.uplinks or topology.uplinks
+    if not deployed and not context.is_routing_unread():
+        _report_kinds(context, topology)
 
 
 def resolve_reaction(context: ResolutionContext) -> tuple[Literal["heal", "keep"] | None, Literal["keep", "withdraw"]]:
@@ -111,28 +133,6 @@ def _resolve_targets(
     for name, target in zip([names] if isinstance(names, str) else names, targets, strict=True):
         servers += () if target is None else brokers.with_servers(name, target)
     return tuple(dict.fromkeys(servers))
-
-
-def resolve_product(context: ResolutionContext, topology: Topology, deployed: Collection[str], written: int) -> None:
-    """Set the product and the uplinks of a topology.
-
-    `deployed` holds the products of the configuration files. The documents from number `written` on come from those.
-    """
-    for place, routing in _stating(context, "product", written):
-        product = topology.product = str(routing.product)
-        topology.uplinks = FORWARDING[product].uplinks
-        if place.document < written < len(context.documents):
-            topology.syntax = FORWARDING[product].syntax  # The files of routers state none. Any stated one comes later.
-        if deployed and topology.links and not is_deployed(product, deployed) and place.document < written:
-            message = phrase("product-not-deployed", product=product)
-            context.drafts.append(Draft("MOM206", place, message, "correct or remove `product`"))
-        elif not deployed and not context.is_routing_unread() and not _has_protocol(product, topology):
-            help_ = "remove `protocol`, because `product` supplies it"
-            context.drafts.append(Draft("MOM206", place, _other_protocol(product, topology), help_))
-    for _, routing in _stating(context, "uplinks", written):
-        topology.uplinks = routing.uplinks or topology.uplinks
-    if not deployed and not context.is_routing_unread():
-        _report_kinds(context, topology)
 
 
 def apply_product(context: ResolutionContext, topology: Topology, *, has_files: bool) -> None:

@@ -5,24 +5,9 @@
 
 The servers refuse a second stream for ``orders.paid``, so both entries use one origin with three replicas.
 
-Decides in which clusters the origins of a JetStream subject lie.
-
-Each entry of ``topics`` proposes brokers for the reasons in `Reason`. In each supercluster, the first reason decides.
-For example, depots that publish over ``durable`` leaf links each get an origin, and their hub gets none unless it
-publishes too. Over other leaf links, the hub gets the only origin, because its subscribers need a stream.
-
-Lets the subscribers of a NATS design read the deployed streams, through the consumers that the reader has added.
-
-Narrows each link of a NATS design that denies a stored subject, to the topics that the required routes need.
-
-    links: [{between: [plant, hub], kind: leaf, topics: [{filter: "line.recipe.>", deny: true}, ">"]}]
-    topics:
-      "line.>":     {publishers: [plant], subscribers: [plant], replicas: 1, placement: plant}
-      "line.kpi.>": {publishers: [plant], subscribers: [hub]}
-
-A consumer delivers the stream's messages on an inbox, which the denial does not match. A subscriber to ``>`` at ``hub``
-would get the recipes that way. So the link allows only ``line.kpi.>`` towards ``hub``, and nothing towards ``plant``.
-All checks then run on that link.
+`OriginTable` decides in which clusters the origins of a subject lie. `narrowed_links` keeps a stream from bypassing a
+denial. In a deployment, `StreamReaders` lets the subscribers read the streams through the consumers that the reader has
+added.
 """
 
 from __future__ import annotations
@@ -255,7 +240,12 @@ class Proposal(NamedTuple):
 
 
 class OriginTable:
-    """Proposes the origins of one topology."""
+    """Proposes the origins of one topology.
+
+    Each entry of ``topics`` proposes brokers for the reasons in `Reason`. In each supercluster, the first reason
+    decides. For example, depots that publish over ``durable`` leaf links each get an origin, and their hub gets none
+    unless it publishes too. Over other leaf links, the hub gets the only origin, because its subscribers need a stream.
+    """
 
     def __init__(self, topology: Topology) -> None:
         self._takeover = topology.takeover
@@ -413,7 +403,17 @@ class _Side(NamedTuple):
 
 
 def narrowed_links(topology: Topology) -> Sequence[Link]:
-    """Return the links of a design whose streams are resolved."""
+    """Return the links of a design whose streams are resolved.
+
+        links: [{between: [plant, hub], kind: leaf, topics: [{filter: "line.recipe.>", deny: true}, ">"]}]
+        topics:
+          "line.>":     {publishers: [plant], subscribers: [plant], replicas: 1, placement: plant}
+          "line.kpi.>": {publishers: [plant], subscribers: [hub]}
+
+    A consumer delivers the stream's messages on an inbox, which the denial does not match. A subscriber to ``>`` at
+    ``hub`` would get the recipes that way. So the link allows only ``line.kpi.>`` towards ``hub``, and nothing towards
+    ``plant``. All checks then run on that link.
+    """
     subjects = {stored.subject for stores in topology.entry_stores.values() if (stored := stored_subject(stores))}
     index = TopicIndex(subjects, "nats")
     guarding = [any(index.overlapping(text) for text in _denied(link)) for link in topology.links]

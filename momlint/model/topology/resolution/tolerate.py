@@ -1,8 +1,7 @@
-"""Resolves each ``tolerate``, and ``failures.domains``, to the fault-tolerance requirements.
+"""Resolves each ``tolerate``, with ``failures.domains`` and ``failures.unprotected``, to fault-tolerance requirements.
 
-Makes a group of the brokers and members that share a ``site``, a ``zone`` or a cluster.
-
-Resolves ``failures.unprotected``, the brokers that a tolerated failure may cut off.
+The brokers and members that share a ``site``, a ``zone`` or a cluster form a group. ``failures.unprotected`` lists the
+brokers that a tolerated failure may cut off.
 """
 
 from __future__ import annotations
@@ -39,17 +38,6 @@ class Tolerances(NamedTuple):
     of_file: Tolerate | None
     topics: list[Topic]
     sites: list[Group]
-
-
-class _GroupNumbers(NamedTuple):
-    """The indices of each kind of group in `Topology.groups`."""
-
-    declared: range
-    sites: range
-    zones: range
-    clusters: Mapping[int, Group]
-    #: The deployed clusters that a design writes as one broker.
-    undivided: Mapping[int, Group]
 
 
 def resolve_tolerate(
@@ -109,6 +97,17 @@ def resolve_tolerate(
             own = _with_shared_keys(replace(own, restarts=restarts), combined)
         with_own.append(topic if own is None else replace(topic, tolerate=own))
     return Tolerances(combined, of_file, with_own, sites)
+
+
+class _GroupNumbers(NamedTuple):
+    """The indices of each kind of group in `Topology.groups`."""
+
+    declared: range
+    sites: range
+    zones: range
+    clusters: Mapping[int, Group]
+    #: The deployed clusters that a design writes as one broker.
+    undivided: Mapping[int, Group]
 
 
 def _written(context: ResolutionContext, topics: Sequence[Topic]) -> dict[Place, _Cases]:

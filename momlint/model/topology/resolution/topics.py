@@ -1,6 +1,6 @@
-"""Resolves the publishers and subscribers of topics, and the topics that a simulation refers to.
+"""Resolves the publishers, subscribers and latency budgets of topics.
 
-Resolves latency budgets and ``routing.metric``.
+It also resolves ``routing.metric``, and the topics that a simulation refers to.
 """
 
 from __future__ import annotations
@@ -31,36 +31,6 @@ if TYPE_CHECKING:
 
 
 _ListKey: TypeAlias = tuple[tuple[str | None, ...], tuple[int, ...]]
-
-
-class _Listed(NamedTuple):
-    """The brokers of a list with their source positions, and whether every name in it is known."""
-
-    brokers: tuple[int, ...]
-    positions: Sequence[int]
-    is_whole: bool
-
-    def with_clients(self, ends: Sequence[ClientEnd]) -> _Listed:
-        """Add the brokers of some clients."""
-        if not ends:
-            return self
-        positions = dict(zip(self.brokers, self.positions, strict=True))
-        for end in ends:
-            positions.setdefault(end.broker, int(end.place.path[-1]))
-        return _Listed(tuple(positions), tuple(positions.values()), self.is_whole)
-
-
-class _Forbidding(NamedTuple):
-    """A list of forbidden brokers with their source positions, and its part of `Topic.never_hosted`."""
-
-    positions: Mapping[int, int]
-    hosted: tuple[tuple[int, tuple[int, ...]], ...]
-    is_whole: bool
-    divided: Mapping[int, tuple[str, ...]]
-
-
-_EMPTY_LIST = _Listed((), (), is_whole=True)
-_NOTHING_FORBIDDEN = _Forbidding({}, (), is_whole=True, divided={})
 
 
 class TopicResolver:
@@ -333,6 +303,36 @@ class TopicResolver:
                 if not unsure and entry.topic not in self.names:
                     at = (*path, self._context.source_index(number, path, position), "topic")
                     self.unknown.setdefault(entry.topic, []).append(Place(number, at, "value"))
+
+
+class _Listed(NamedTuple):
+    """The brokers of a list with their source positions, and whether every name in it is known."""
+
+    brokers: tuple[int, ...]
+    positions: Sequence[int]
+    is_whole: bool
+
+    def with_clients(self, ends: Sequence[ClientEnd]) -> _Listed:
+        """Add the brokers of some clients."""
+        if not ends:
+            return self
+        positions = dict(zip(self.brokers, self.positions, strict=True))
+        for end in ends:
+            positions.setdefault(end.broker, int(end.place.path[-1]))
+        return _Listed(tuple(positions), tuple(positions.values()), self.is_whole)
+
+
+class _Forbidding(NamedTuple):
+    """A list of forbidden brokers with their source positions, and its part of `Topic.never_hosted`."""
+
+    positions: Mapping[int, int]
+    hosted: tuple[tuple[int, tuple[int, ...]], ...]
+    is_whole: bool
+    divided: Mapping[int, tuple[str, ...]]
+
+
+_EMPTY_LIST = _Listed((), (), is_whole=True)
+_NOTHING_FORBIDDEN = _Forbidding({}, (), is_whole=True, divided={})
 
 
 def _idle_key(topic: Topic, *, is_partial: bool) -> tuple[str, str] | None:

@@ -1,8 +1,7 @@
-"""Reports fields that do not apply to the topology's routing protocol.
+"""Reports the keys that do not apply to the topology's routing protocol, or that have no effect in their context.
 
-Warns about keys that have no effect in their context ("idle" keys).
-
-Releases accepted these keys, and no verdict depends on them. They are therefore warnings, and the input stays complete.
+A key without an effect is *idle*. Releases accepted idle keys, and no verdict depends on them. They are therefore
+warnings, and the input stays complete.
 """
 
 from __future__ import annotations
@@ -56,6 +55,25 @@ def reject_routed_fields(context: ResolutionContext) -> None:
         _reject_field(context, field_name, phrase("routed-only"), help_, places)
 
 
+def reject_bridged_fields(context: ResolutionContext, *, has_routers: bool) -> None:
+    """Report bridged-only fields in a routed topology, where they would be silently ignored."""
+    for field_name, places in _bridged_fields(context, has_routers=has_routers).items():
+        instead = _alternative(context, field_name, has_routers=has_routers)
+        _reject_field(context, field_name, phrase("bridged-only"), instead, places)
+
+
+def report_idle_keys(context: ResolutionContext, *, is_bridged: bool, has_routers: bool) -> None:
+    """Report all uses of each idle key in one finding."""
+    uses: dict[tuple[str, str], list[Place]] = {}
+    for place, why in _idle_keys(context, is_bridged=is_bridged, has_routers=has_routers):
+        uses.setdefault((str(place.path[-1]), why), []).append(place)
+    for (key, why), places in uses.items():
+        related = [RelatedDraft(place, "also used here") for place in places[1 : MAX_RELATED + 1]]
+        message = phrase("idle-key", key=key, why=why)
+        help_ = _HELPS.get(key, f"remove `{key}`")
+        context.drafts.append(Draft("MOM102", places[0], message, help_, related=related, warned=True))
+
+
 def _states(context: ResolutionContext, key: str) -> bool:
     """Return whether a document has a key of ``routing``."""
     return any(f"routing.{key}" in checked.order for checked in context.documents)
@@ -74,13 +92,6 @@ def _routed_fields(context: ResolutionContext) -> dict[str, list[Place]]:
             if link.cost != 1.0:
                 uses.setdefault("cost", []).append(Place(number, ("links", index, "cost"), "key"))
     return uses
-
-
-def reject_bridged_fields(context: ResolutionContext, *, has_routers: bool) -> None:
-    """Report bridged-only fields in a routed topology, where they would be silently ignored."""
-    for field_name, places in _bridged_fields(context, has_routers=has_routers).items():
-        instead = _alternative(context, field_name, has_routers=has_routers)
-        _reject_field(context, field_name, phrase("bridged-only"), instead, places)
 
 
 def _bridged_fields(context: ResolutionContext, *, has_routers: bool) -> dict[str, list[Place]]:
@@ -195,18 +206,6 @@ def _reject_field(context: ResolutionContext, field_name: str, what: str, help_:
             related=[RelatedDraft(place, "also used here") for place in places[1 : MAX_RELATED + 1]],
         )
     )
-
-
-def report_idle_keys(context: ResolutionContext, *, is_bridged: bool, has_routers: bool) -> None:
-    """Report all uses of each idle key in one finding."""
-    uses: dict[tuple[str, str], list[Place]] = {}
-    for place, why in _idle_keys(context, is_bridged=is_bridged, has_routers=has_routers):
-        uses.setdefault((str(place.path[-1]), why), []).append(place)
-    for (key, why), places in uses.items():
-        related = [RelatedDraft(place, "also used here") for place in places[1 : MAX_RELATED + 1]]
-        message = phrase("idle-key", key=key, why=why)
-        help_ = _HELPS.get(key, f"remove `{key}`")
-        context.drafts.append(Draft("MOM102", places[0], message, help_, related=related, warned=True))
 
 
 def _idle_keys(context: ResolutionContext, *, is_bridged: bool, has_routers: bool) -> Iterator[tuple[Place, str]]:

@@ -1,27 +1,11 @@
 """Applies the `Wiring` of links, once the requirements and the failures of a bridged topology are known.
 
-Decides whether a link picks a hub cluster or one of its servers, and keeps the cluster from returning messages.
+- `HubClusters` decides whether a link picks a hub cluster or one of its servers. It also keeps the cluster from
+  returning messages.
+- `with_staying_links` finds the links that may stay at a standby address after a failure is repaired.
+- `with_refusals` blocks the topics of a required subscription at a link that does not pass that subscription on.
 
-An *origin* is a leaf cluster, or a single leaf node. The servers of a hub cluster are *interchangeable* for it if no
-result depends on the one that a link uses. All links of the origin then try them in the same order, so they need no
-address choice among them. They also meet at one server, whose split horizon stops a returning message.
-
-Otherwise each link keeps its own servers. The links of the origin then share a hop counter for that hub cluster, and a
-message can cross only one of them.
-
-Finds the links that may stay at a standby address after a failure is repaired.
-
-For example, a NATS leaf node lists ``north`` and then ``south``. It moves to ``south`` while ``north`` is down, and is
-still there when ``north`` is back. Its end therefore becomes an address choice between the two, and every requirement
-must hold for each. A RabbitMQ link has that choice from the start, because it picks among its addresses at random.
-
-Blocks the topics of a required subscription at a link that does not pass that subscription on.
-
-For example, a NATS leaf node may receive ``cmd.pump.*``. It never tells its hub of a subscription to ``cmd.*.stop``, so
-that subscriber misses ``cmd.pump.stop``. A link gets such a filter only if a required route crosses it. The filter
-therefore changes no result of a topology whose requirements hold.
-
-Lists the brokers and wires that a colour or ``tolerate`` lets fail.
+`PossibleFailures` lists the brokers and wires that a colour or ``tolerate`` lets fail.
 """
 
 from __future__ import annotations
@@ -126,7 +110,15 @@ class _Uplink(NamedTuple):
 
 
 class HubClusters:
-    """The hub clusters of some `links`. Unless it `may_pool`, no servers count as interchangeable."""
+    """The hub clusters of some `links`. Unless it `may_pool`, no servers count as interchangeable.
+
+    An *origin* is a leaf cluster, or a single leaf node. The servers of a hub cluster are *interchangeable* for it if
+    no result depends on the one that a link uses. All links of the origin then try them in the same order, so they need
+    no address choice among them. They also meet at one server, whose split horizon stops a returning message.
+
+    Otherwise each link keeps its own servers. The links of the origin then share a hop counter for that hub cluster,
+    and a message can cross only one of them.
+    """
 
     def __init__(
         self, topology: Topology, links: Sequence[Link], failures: PossibleFailures, *, may_pool: bool
@@ -307,6 +299,11 @@ def with_staying_links(
     """Return some links with an address choice for each that does not return, and what the proof then assumes.
 
     The documents from number `written` on come from configuration files, so ``routing.product`` does not apply to them.
+
+    For example, a NATS leaf node lists ``north`` and then ``south``. It moves to ``south`` while ``north`` is down, and
+    is still there when ``north`` is back. Its end therefore becomes an address choice between the two, and every
+    requirement must hold for each. A RabbitMQ link has that choice from the start, because it picks among its addresses
+    at random.
     """
     moves = _Moves(topology, membership)
     choices = _Choices(topology)
@@ -478,7 +475,12 @@ class _Demand(NamedTuple):
 
 
 def with_refusals(topology: Topology) -> Sequence[Link]:
-    """Return the links, each with a filter that denies the required topics which it would not get."""
+    """Return the links, each with a filter that denies the required topics which it would not get.
+
+    For example, a NATS leaf node may receive ``cmd.pump.*``. It never tells its hub of a subscription to
+    ``cmd.*.stop``, so that subscriber misses ``cmd.pump.stop``. A link gets such a filter only if a required route
+    crosses it. The filter therefore changes no result of a topology whose requirements hold.
+    """
     refusals = _Refusals(topology)
     return [refusals.applied_to(link) if _refused_by(link) else link for link in topology.links]
 

@@ -1,4 +1,4 @@
 """Defines the sections of the topology file format as pydantic models.
 
-`momlint.model.topology.model` combines them. Start with `link_model`.
+`momlint.model.topology.model` combines them. Start with `links`.
 """

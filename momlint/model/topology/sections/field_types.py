@@ -1,7 +1,4 @@
-"""Defines the field types and the base model that all sections share.
-
-Provides the validators and union discriminators that the pydantic models use.
-"""
+"""Defines what all sections share: the base model, the field types, their validators and the union discriminators."""
 
 # pydantic reads annotations at run time; `from __future__ import annotations` would add an `eval` pass.
 from functools import lru_cache

@@ -1,9 +1,10 @@
 """Defines the brokers and links of the topology file format as pydantic models.
 
-Defines the values of ``max_outage``, ``rate`` and ``backlog`` as pydantic types.
+The types of ``backlog``, ``max_outage`` and ``rate`` are here too.
 """
 
 # pydantic reads annotations at run time; `from __future__ import annotations` would add an `eval` pass.
+import re
 from functools import lru_cache
 from typing import TYPE_CHECKING, Annotated, Any, Literal, TypeAlias
 

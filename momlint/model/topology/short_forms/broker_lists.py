@@ -1,14 +1,12 @@
-"""Converts the ``neighbours`` of brokers to links, and reports where the two forms disagree.
+"""Converts the ``neighbours`` of brokers to links, and their ``publishes`` and ``subscribes`` to topics.
 
-A broker's list names every broker to which it has a two-way link. An entry of ``links`` may repeat such a link, to give
-it attributes.
+It reads the brokers in all documents of a topology, and reports where a list and the long form disagree.
 
-Converts the ``publishes`` and ``subscribes`` of brokers to topics, and reports where the two forms disagree.
+``neighbours`` names every broker to which a broker has a two-way link. An entry of ``links`` may repeat such a link, to
+give it attributes.
 
 A *role* is ``publishers`` or ``subscribers``. An entry of ``topics`` may omit a role, and the brokers' lists then fill
 it. Every list that is written must be complete.
-
-Reads the ``neighbours``, ``publishes`` and ``subscribes`` of the brokers in all documents of a topology.
 """
 
 from __future__ import annotations

@@ -1,12 +1,10 @@
-"""MOM113: warns of the cells for which a selector misses a broker, once for each column and cause.
+"""MOM113: warns of the cells that a selector misses only because of the way in which they are written.
 
-``{site: eu}`` misses a row with the site ``EU``. That is no mistake if the topology file knows ``EU`` as a site of its
-own. If the selector then matches nothing, the finding replaces its MOM104, and keeps that code.
+A *label* is the site, a tag or the name that a row gives to its broker. ``{site: eu}`` misses the sites ``EU``, ``e u``
+and ``eu, us``. That is no mistake if the topology file knows ``EU`` as a site of its own.
 
-Finds the rows that a selector misses only because of the way in which a cell is written.
-
-A *label* is the site, a tag or the name that a row gives to its broker. ``{site: eu}`` misses the sites ``EU``,
-``e u`` and ``eu, us``. `row_misses` decides which of these are mistakes.
+There is one finding for each column and cause. If the selector matches nothing, the finding replaces its MOM104, and
+keeps that code.
 """
 
 from __future__ import annotations
@@ -44,6 +42,51 @@ _PLAIN_SCALAR = re.compile(r"[A-Za-z][A-Za-z0-9_-]*")
 _LIST_SEPARATOR = re.compile(r"[,;|\r\n]")
 #: These also occur inside one value, as in ``eu/west`` and ``New York``.
 _WEAK_SEPARATOR = re.compile(r" +(?:and|&|\+) +|[ /&+]+")
+
+
+def report_missed_rows(
+    expansions: Sequence[Expansion],
+    written: Sequence[ValidatedDocument],
+    declared: Mapping[str, Attributes | None],
+    scopes: Sequence[BrokerIndex],
+    reported: Collection[tuple[Table, int, str]],
+) -> None:
+    """Report the cells that the selectors of the `written` documents miss. Call it after their expansion.
+
+    `reported` has the table, column and value of the cells that have a finding already.
+    """
+    origins = expansions[0].origins
+    rows = {name: row for name, row in origins.broker_rows.declared.items() if row.entry.has_rows}
+    conditions = [*_conditions(written, scopes), *_conditions_of_brokers(origins.broker_rows.excepted)]
+    finder = _MissFinder(declared, rows, scopes[-1], conditions)
+    columns: dict[tuple[Table, int, Difference], _Column] = {}
+    for condition in conditions:
+        text = substitute(condition.selector, condition.values)
+        if text in origins.explained:
+            continue
+        for miss in finder.misses(condition):
+            is_unmatched = not condition.exception and not scopes[-1].select(condition.selector, condition.values)
+            if is_unmatched and (expansions[0].may_lack_brokers or _is_plainer(miss.cause)):
+                continue
+            entry = rows[miss.broker].entry
+            position = entry.columns[miss.cause.variable]
+            if (entry.table, position, miss.cause.cell) in reported:
+                origins.explained.update([text] if is_unmatched else [])
+                continue
+            column = columns.setdefault((entry.table, position, miss.cause.difference), _Column())
+            column.misses.append(miss)
+            if is_unmatched:
+                column.unmatched.add(text)
+    by_number = {expansion.number: expansion for expansion in expansions}
+    for column in columns.values():
+        # One unknown name is more likely a mistake where it is used.
+        if len(column.unmatched) == 1 and all(_is_plain_name(miss.condition) for miss in column.misses):
+            continue
+        miss = min(column.misses, key=lambda miss: rows[miss.broker].number)
+        row = rows[miss.broker]
+        _report(by_number[row.entry.place.document], row, miss, column)
+        finder.meant_exceptions.update((miss.condition.selector, miss.condition.exception) for miss in column.misses)
+    scopes[-1].used_exceptions.update(finder.meant_exceptions)
 
 
 class _Condition(NamedTuple):
@@ -99,51 +142,6 @@ class _Column:
 
     misses: list[_Miss] = field(default_factory=list)
     unmatched: set[str] = field(default_factory=set)
-
-
-def report_missed_rows(
-    expansions: Sequence[Expansion],
-    written: Sequence[ValidatedDocument],
-    declared: Mapping[str, Attributes | None],
-    scopes: Sequence[BrokerIndex],
-    reported: Collection[tuple[Table, int, str]],
-) -> None:
-    """Report the cells that the selectors of the `written` documents miss. Call it after their expansion.
-
-    `reported` has the table, column and value of the cells that have a finding already.
-    """
-    origins = expansions[0].origins
-    rows = {name: row for name, row in origins.broker_rows.declared.items() if row.entry.has_rows}
-    conditions = [*_conditions(written, scopes), *_conditions_of_brokers(origins.broker_rows.excepted)]
-    finder = _MissFinder(declared, rows, scopes[-1], conditions)
-    columns: dict[tuple[Table, int, Difference], _Column] = {}
-    for condition in conditions:
-        text = substitute(condition.selector, condition.values)
-        if text in origins.explained:
-            continue
-        for miss in finder.misses(condition):
-            is_unmatched = not condition.exception and not scopes[-1].select(condition.selector, condition.values)
-            if is_unmatched and (expansions[0].may_lack_brokers or _is_plainer(miss.cause)):
-                continue
-            entry = rows[miss.broker].entry
-            position = entry.columns[miss.cause.variable]
-            if (entry.table, position, miss.cause.cell) in reported:
-                origins.explained.update([text] if is_unmatched else [])
-                continue
-            column = columns.setdefault((entry.table, position, miss.cause.difference), _Column())
-            column.misses.append(miss)
-            if is_unmatched:
-                column.unmatched.add(text)
-    by_number = {expansion.number: expansion for expansion in expansions}
-    for column in columns.values():
-        # One unknown name is more likely a mistake where it is used.
-        if len(column.unmatched) == 1 and all(_is_plain_name(miss.condition) for miss in column.misses):
-            continue
-        miss = min(column.misses, key=lambda miss: rows[miss.broker].number)
-        row = rows[miss.broker]
-        _report(by_number[row.entry.place.document], row, miss, column)
-        finder.meant_exceptions.update((miss.condition.selector, miss.condition.exception) for miss in column.misses)
-    scopes[-1].used_exceptions.update(finder.meant_exceptions)
 
 
 def _is_plain_name(condition: _Condition) -> bool:

@@ -1,6 +1,6 @@
-"""Splits a cell that lists brokers, such as ``dc02, dc03`` in ``subscribers: ["{targets}"]``.
+"""Reads a cell of a table as a list of brokers, and compares a cell with the value that its author probably means.
 
-Compares a cell with the value that its author probably means, and words the difference.
+For example, ``dc02, dc03`` lists two brokers in ``subscribers: ["{targets}"]``.
 """
 
 from __future__ import annotations

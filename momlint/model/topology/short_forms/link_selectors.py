@@ -3,7 +3,7 @@
 For each match of the first end, the second end is matched with its bindings. So ``["pop-{z}-*", "core-{z}-*"]`` links
 the brokers within each zone.
 
-Merges each entry that names both its brokers into the link that a pattern has made between them.
+An entry that names both its brokers overrides the link that a pattern has made between them:
 
     - {between: [hq, "shop-*"], cost: 2, latency_ms: 10}
     - {between: [hq, shop-7], latency_ms: 600}
@@ -50,6 +50,63 @@ _ENDS = frozenset({"between", "source", "target"})
 _DIRECTED = frozenset({"cost", "latency_ms", "backlog"})
 
 
+def expand_links(expansion: Expansion, first_free: int) -> None:
+    """Replace each link with selectors by its matches. These get the indices from `first_free` on."""
+    links: list[LinkEntry] = []
+    indices: list[int] = []
+    written = expansion.indexed(("links",), expansion.model.links or ())
+    expanders = [_LinkExpander(expansion, entry, ("links", index)) for index, entry in written]
+    # Count the links of all entries first, so that too many are refused before any is made.
+    all_starts = [expander.starts_by_row() if expander.is_shared else [] for expander in expanders]
+    meshed: _Meshed = {}
+    for (index, entry), expander, starts in zip(written, expanders, all_starts, strict=True):
+        if starts is None or expansion.checked.is_too_large:
+            expansion.lose("links")
+            continue
+        if expander.is_shared:
+            matches = expander.expand(starts, first_free, meshed)
+            links += matches
+            indices += range(first_free, first_free + len(matches))
+            first_free += len(matches)
+        else:
+            links.append(expander.with_alternatives(entry, _Pair(*expander.ends, [{}]), ("links", index)))
+            indices.append(index)
+        expander.report_idle_alternatives()
+        expander.check_variables()
+    if expansion.model.links:
+        expansion.model.links = links
+        expansion.set_positions(("links",), indices, ("links",))
+
+
+def apply_overrides(expansions: Sequence[Expansion]) -> None:
+    """Apply the overrides of all documents, whose links are expanded, and remove their entries."""
+    documents: list[list[_Link]] = []
+    of_patterns: list[_Link] = []
+    of_rows: list[_Link] = []
+    written: list[_Link] = []
+    for expansion in expansions:
+        indexed = expansion.indexed(("links",), expansion.model.links or ())
+        documents.append([_Link(expansion, index, entry) for index, entry in indexed])
+        for link in documents[-1]:
+            match = expansion.origins.match_at(expansion.place("links", link.index))
+            if match is None:
+                written.append(link)
+            elif match.row is not None and _names_both_ends(match.row, expansion):
+                of_rows.append(link)
+            else:
+                of_patterns.append(link)
+    of_backlogs = _backlog_overrides([*of_patterns, *of_rows, *written])
+    _override(_unmerged(of_patterns), _unmerged(of_rows))
+    _override(_unmerged([*of_patterns, *of_rows]), _unmerged(written))
+    for override, links in of_backlogs:
+        for link in _unmerged(links):
+            _set_backlog(link, override)
+    for expansion, links in zip(expansions, documents, strict=True):
+        if links:
+            expansion.model.links = [link.entry for link in links if not link.is_merged]
+            expansion.set_positions(("links",), [link.index for link in links if not link.is_merged], ("links",))
+
+
 class _Pair(NamedTuple):
     """The ends of one link, and each set of values with which the entry joins them.
 
@@ -77,34 +134,6 @@ class _Start(NamedTuple):
 
 #: The starts of an entry, for each of its rows or for None.
 _StartsByRow: TypeAlias = list[tuple[Row | None, list[_Start]]]
-
-
-def expand_links(expansion: Expansion, first_free: int) -> None:
-    """Replace each link with selectors by its matches. These get the indices from `first_free` on."""
-    links: list[LinkEntry] = []
-    indices: list[int] = []
-    written = expansion.indexed(("links",), expansion.model.links or ())
-    expanders = [_LinkExpander(expansion, entry, ("links", index)) for index, entry in written]
-    # Count the links of all entries first, so that too many are refused before any is made.
-    all_starts = [expander.starts_by_row() if expander.is_shared else [] for expander in expanders]
-    meshed: _Meshed = {}
-    for (index, entry), expander, starts in zip(written, expanders, all_starts, strict=True):
-        if starts is None or expansion.checked.is_too_large:
-            expansion.lose("links")
-            continue
-        if expander.is_shared:
-            matches = expander.expand(starts, first_free, meshed)
-            links += matches
-            indices += range(first_free, first_free + len(matches))
-            first_free += len(matches)
-        else:
-            links.append(expander.with_alternatives(entry, _Pair(*expander.ends, [{}]), ("links", index)))
-            indices.append(index)
-        expander.report_idle_alternatives()
-        expander.check_variables()
-    if expansion.model.links:
-        expansion.model.links = links
-        expansion.set_positions(("links",), indices, ("links",))
 
 
 class _LinkExpander:
@@ -436,35 +465,6 @@ class _Link:
     def directions(self) -> frozenset[str]:
         forth, back = "->".join(self.ends), "->".join(reversed(self.ends))
         return frozenset((forth, back) if self.entry.between else (forth,))
-
-
-def apply_overrides(expansions: Sequence[Expansion]) -> None:
-    """Apply the overrides of all documents, whose links are expanded, and remove their entries."""
-    documents: list[list[_Link]] = []
-    of_patterns: list[_Link] = []
-    of_rows: list[_Link] = []
-    written: list[_Link] = []
-    for expansion in expansions:
-        indexed = expansion.indexed(("links",), expansion.model.links or ())
-        documents.append([_Link(expansion, index, entry) for index, entry in indexed])
-        for link in documents[-1]:
-            match = expansion.origins.match_at(expansion.place("links", link.index))
-            if match is None:
-                written.append(link)
-            elif match.row is not None and _names_both_ends(match.row, expansion):
-                of_rows.append(link)
-            else:
-                of_patterns.append(link)
-    of_backlogs = _backlog_overrides([*of_patterns, *of_rows, *written])
-    _override(_unmerged(of_patterns), _unmerged(of_rows))
-    _override(_unmerged([*of_patterns, *of_rows]), _unmerged(written))
-    for override, links in of_backlogs:
-        for link in _unmerged(links):
-            _set_backlog(link, override)
-    for expansion, links in zip(expansions, documents, strict=True):
-        if links:
-            expansion.model.links = [link.entry for link in links if not link.is_merged]
-            expansion.set_positions(("links",), [link.index for link in links if not link.is_merged], ("links",))
 
 
 def _unmerged(links: Sequence[_Link]) -> list[_Link]:

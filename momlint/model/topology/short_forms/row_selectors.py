@@ -1,6 +1,7 @@
-"""Checks the selectors of a link or topic against all its rows, before the entry is expanded.
+"""Checks a link or topic against all its rows, before the entry is expanded.
 
-Refuses a DataFrame where the order of its rows could change the result, because those rows have no order.
+It checks the entry's selectors. It also refuses a DataFrame where the order of the rows could change the result,
+because the rows of a DataFrame have no order.
 """
 
 from __future__ import annotations

@@ -1,9 +1,7 @@
 """Opens the table of each ``for_each``: a CSV or Parquet file, a list of mappings, or one mapping.
 
-MOM113: warns of the rows of a CSV file that are not data, of error values, and of lists of topics in a cell.
-
-Ticket numbers such as ``#4101``, topic filters, a shop called ``Total`` and an address of several lines are not
-doubtful.
+MOM113 warns of the rows of a CSV file that are not data, of error values, and of lists of topics in a cell. Ticket
+numbers such as ``#4101``, topic filters, a shop called ``Total`` and an address of several lines are not doubtful.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Turns the table of each entry into its rows, and checks their cells.
+"""Turns the table of each entry into its rows: finds the columns, applies ``where``, and checks the cells.
 
     {for_each: [{id: 1..2, ms: 5, note: x}], between: [hq, "shop-{id}"], latency_ms: "{ms}"}
 
@@ -8,27 +8,6 @@ brokers, links and topics then replace the variables in its strings, so that a c
 ``1,234`` and ``1.234`` could each mean a thousand or a little over one. momlint reads such a cell as a decimal if the
 other cells that fill numbers use the same decimal mark. If they use none, it accepts ``1.234`` in a comma-separated
 file, and ``1,234`` in a semicolon-separated one. Otherwise the cell is an error.
-
-Finds the column of each variable in an entry with a table.
-
-A variable without a column would act like ``*`` in a selector. So a renamed column must be an error, or
-``"hub-{hub}"`` would link each shop to every hub.
-
-A selector may use a variable that is not a column in two cases. In these examples, only ``p`` is a column:
-
-- Both ends use the variable, as in ``between: ["line-{p}-{n}", "gateway-{p}-{n}"]``.
-- The selector also uses a column, as ``"line-{p}-{n}"`` does, and another text of the entry uses ``{n}``, such as a
-  filter.
-
-Checks the ``where`` and ``group_by`` of entries, and reports the rows that they lose by mistake.
-
-    standard: {for_each: topics.csv, where: {level: std}, …}
-    gold: {for_each: topics.csv, where: {level: gold}, …}
-
-A row with the level ``Gold`` would silently lose its requirement, so it gets MOM113. A row with ``bronze`` may be left
-out on purpose, so the verdict only counts it (see `row_accounts`). A row without a level gets MOM113 too, because
-nobody has chosen to leave it out. With only one selected value, as in ``where: {audited: "yes"}``, an empty cell is
-the usual way to say no.
 """
 
 from __future__ import annotations
@@ -89,14 +68,6 @@ _MAX_LISTED_COLUMNS = 12
 _SEPARATOR = re.compile(r"[,;|\s]+")
 
 
-class _Mistake(NamedTuple):
-    """A cell that does not suit one `use` of its variable."""
-
-    use: Use
-    message: str
-    help: str
-
-
 def read_rows(tables: Sequence[tuple[WrittenEntry, Table | None]]) -> list[RowAccount]:
     """Set the `rows` of the entries' documents. A mistake drops its row or entry, and marks the section as lost.
 
@@ -149,6 +120,14 @@ def read_rows(tables: Sequence[tuple[WrittenEntry, Table | None]]) -> list[RowAc
         for entry, warning in (*filters_without_link(account), *topics_with_empty_cells(account)):
             documents[entry.place].drafts.append(warning)
     return accounts
+
+
+class _Mistake(NamedTuple):
+    """A cell that does not suit one `use` of its variable."""
+
+    use: Use
+    message: str
+    help: str
 
 
 def _accounts(tables: Sequence[Table | None], users: Sequence[EntryRows]) -> list[RowAccount]:
@@ -373,7 +352,17 @@ def _without_labels(model: Any, keys: Collection[str], values: Mapping[str, str]
 
 
 class ColumnFinder:
-    """Matches variables with columns, and reports a mistake in a header once for all entries."""
+    """Matches variables with columns, and reports a mistake in a header once for all entries.
+
+    A variable without a column would act like ``*`` in a selector. So a renamed column must be an error, or
+    ``"hub-{hub}"`` would link each shop to every hub.
+
+    A selector may use a variable that is not a column in two cases. In these examples, only ``p`` is a column:
+
+    - Both ends use the variable, as in ``between: ["line-{p}-{n}", "gateway-{p}-{n}"]``.
+    - The selector also uses a column, as ``"line-{p}-{n}"`` does, and another text of the entry uses ``{n}``, such as a
+      filter.
+    """
 
     def __init__(self) -> None:
         self._reported: set[tuple[Table, str]] = set()
@@ -607,7 +596,16 @@ class MissedRows(NamedTuple):
 
 
 def missed_rows(entries: Sequence[tuple[WrittenEntry, RowEntry]]) -> Iterator[MissedRows]:
-    """Yield the rows of each value that misses a ``where`` only by a slip. No ``where`` names that value."""
+    """Yield the rows of each value that misses a ``where`` only by a slip. No ``where`` names that value.
+
+        standard: {for_each: topics.csv, where: {level: std}, …}
+        gold: {for_each: topics.csv, where: {level: gold}, …}
+
+    A row with the level ``Gold`` would silently lose its requirement, so it gets MOM113. A row with ``bronze`` may be
+    left out on purpose, so the verdict only counts it (see `row_accounts`). A row without a level gets MOM113 too,
+    because nobody has chosen to leave it out. With only one selected value, as in ``where: {audited: "yes"}``, an empty
+    cell is the usual way to say no.
+    """
     by_table = _by_table([entry for _, entry in entries])
     reported: set[tuple[Table, int, str]] = set()
     for written, entry in entries:

@@ -5,11 +5,6 @@ its key and values. The matching brokers are called a fleet. A table repeats the
 
 A pattern whose only wildcard is ``*`` stays in its list. Resolution matches it once for all entries, and also against
 the deployed names of brokers.
-
-Applies a selector of ``never`` to each member of a cluster that may hold a message.
-
-With members in ``paris`` and ``virginia``, a cluster matches ``{site: virginia}``, and also
-``{name: "*", except: [{site: paris}]}``. A pure controller holds no message, so its site and tags do not count.
 """
 
 from __future__ import annotations
@@ -48,40 +43,6 @@ if TYPE_CHECKING:
 _TEXTS = ("topic", "arrives_as", "placement", "tags")
 #: The most publishers and subscribers in the expanded topics of one document.
 MAX_ENDS = 10_000_000
-
-
-class _Mistake(NamedTuple):
-    """A finding at the value of one `key` of an entry."""
-
-    code: str
-    key: str
-    message: str
-    help: str
-
-
-class _Member(NamedTuple):
-    """One match of an entry: its name, its values, and its row if ``for_each`` is a table."""
-
-    name: str
-    bindings: Bindings
-    row: Row | None = None
-
-
-class _Fleet(NamedTuple):
-    """The first broker of ``for_each`` with each set of values, and the entry's mistake if it has one."""
-
-    members: list[_Member]
-    mistake: _Mistake | None = None
-
-
-class _Items(NamedTuple):
-    """The items of an expanded list, their source indices, and whether each selector has matched."""
-
-    items: list[Any]
-    positions: list[int]
-    is_whole: bool
-    #: The number of brokers that the items stand for.
-    size: int
 
 
 class FleetExpander:
@@ -363,6 +324,40 @@ class FleetExpander:
         return list(selected) if isinstance(item, str) else [changed(new_item, broker=name) for name in selected]
 
 
+class _Mistake(NamedTuple):
+    """A finding at the value of one `key` of an entry."""
+
+    code: str
+    key: str
+    message: str
+    help: str
+
+
+class _Member(NamedTuple):
+    """One match of an entry: its name, its values, and its row if ``for_each`` is a table."""
+
+    name: str
+    bindings: Bindings
+    row: Row | None = None
+
+
+class _Fleet(NamedTuple):
+    """The first broker of ``for_each`` with each set of values, and the entry's mistake if it has one."""
+
+    members: list[_Member]
+    mistake: _Mistake | None = None
+
+
+class _Items(NamedTuple):
+    """The items of an expanded list, their source indices, and whether each selector has matched."""
+
+    items: list[Any]
+    positions: list[int]
+    is_whole: bool
+    #: The number of brokers that the items stand for.
+    size: int
+
+
 def _fleet(entry: TopicEntry, brokers: BrokerIndex) -> _Fleet:
     """Match the ``for_each`` of an entry, and compare the number of its brokers with ``min_matches``."""
     members: list[_Member] = []
@@ -417,7 +412,11 @@ def uses_labels(selector: str) -> bool:
 
 
 class ForbiddenMembers:
-    """The members of the declared clusters among some `brokers`."""
+    """The members of the declared clusters among some `brokers`.
+
+    With members in ``paris`` and ``virginia``, a cluster matches ``{site: virginia}``, and also
+    ``{name: "*", except: [{site: paris}]}``. A pure controller holds no message, so its site and tags do not count.
+    """
 
     def __init__(self, brokers: BrokerIndex, members: Mapping[str, Sequence[WrittenMember]]) -> None:
         self._brokers = brokers

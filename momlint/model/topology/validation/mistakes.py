@@ -1,14 +1,13 @@
-"""Sets aside each value such as ``latency_ms: "{ms}"``, which can be validated only with a row of its entry.
+"""Converts pydantic validation errors into findings with source locations, and words their help.
 
-Converts pydantic validation errors into findings with source locations.
+The help rewrites a value that has the wrong shape, such as a list of topics. It puts a single value in a list only if
+that can be right. It also advises on a ``routing.product``, a link's ``kind`` or a ``tolerate`` that is a real word,
+but not one of momlint.
+
+A value such as ``latency_ms: "{ms}"`` is no mistake, but can be validated only with a row of its entry. `set_aside`
+keeps it for later.
 
 This module is imported only when validation fails.
-
-Rewrites a value that has the wrong shape, such as a list of topics, in the shape that the format expects.
-
-Advises on a ``routing.product``, a link's ``kind`` or a ``tolerate`` that is a real word, but not one of momlint.
-
-Words the help for a single value where a list belongs. It puts the value in a list only if that can be right.
 """
 
 from __future__ import annotations
@@ -120,61 +119,6 @@ _TOLERATE_ADVICE: Final = {
 #: The words that answer "which?" without naming anything.
 _NOTHING: Final = frozenset({"false", "no", "off", "none"})
 _NO_NAMES: Final = _NOTHING | {"true", "yes", "on", "all", "any", "everyone"}
-
-
-class TypedVariable(NamedTuple):
-    """The variable `name` at `path`, and at pydantic's `location`.
-
-    `entry` is the plain data of its broker, link or topic. `parent` is the mapping in it that had the value.
-    """
-
-    name: str
-    path: Path
-    location: Path
-    entry: dict[Any, Any]
-    parent: dict[Any, Any]
-
-
-def set_aside(plain: dict[Any, Any], details: Sequence[ErrorDetails]) -> dict[Path, list[TypedVariable]]:
-    """Remove the typed variables among the errors from `plain`, and return them by the path of their entry."""
-    by_entry: dict[Path, list[TypedVariable]] = {}
-    for detail in details:
-        path, _ = route_of(plain, detail["loc"])
-        if detail["type"] not in _NOT_TEXT or len(path) < 3 or path[0] not in ("brokers", "links", "topics"):
-            continue
-        values: list[Any] = [plain]
-        for segment in path:
-            # The path of a null key is not in the data.
-            values.append(values[-1][segment] if isinstance(segment, int) else values[-1].get(segment, {}))
-        entry, parent, value = values[2], values[-2], values[-1]
-        variable = VARIABLE.fullmatch(value) if isinstance(value, str) else None
-        # A misspelt `for_each` has its own finding.
-        for_each = entry.get(nearest("for_each", list(map(str, entry))))
-        if variable and for_each is not None and (path[0] != "topics" or is_table(for_each)):
-            del parent[path[-1]]
-            by_entry.setdefault(path[:2], []).append(TypedVariable(variable[1], path, detail["loc"], entry, parent))
-    return by_entry
-
-
-def route_of(plain: Any, location: tuple[str | int, ...]) -> tuple[Path, bool]:
-    """Convert a pydantic error location to a node path, and return whether it refers to the key.
-
-    Union tags in the location are skipped.
-    """
-    path: list[str | int] = []
-    current = plain
-    for segment in location:
-        if isinstance(current, dict):
-            if segment in current:
-                current = current[segment]
-                path.append(segment)
-            elif segment == NULL_SEGMENT and NULL_KEY in current:
-                current = current[NULL_KEY]
-                path.append(NULL_SEGMENT)
-        elif isinstance(current, list) and isinstance(segment, int) and segment < len(current):
-            current = current[segment]
-            path.append(segment)
-    return tuple(path), bool(location) and location[-1] == "[key]"
 
 
 class Mistakes:
@@ -511,6 +455,61 @@ class Mistakes:
                 written.append(segment)
             node = self.child(node, segment) or node
         return tuple(written)
+
+
+class TypedVariable(NamedTuple):
+    """The variable `name` at `path`, and at pydantic's `location`.
+
+    `entry` is the plain data of its broker, link or topic. `parent` is the mapping in it that had the value.
+    """
+
+    name: str
+    path: Path
+    location: Path
+    entry: dict[Any, Any]
+    parent: dict[Any, Any]
+
+
+def set_aside(plain: dict[Any, Any], details: Sequence[ErrorDetails]) -> dict[Path, list[TypedVariable]]:
+    """Remove the typed variables among the errors from `plain`, and return them by the path of their entry."""
+    by_entry: dict[Path, list[TypedVariable]] = {}
+    for detail in details:
+        path, _ = route_of(plain, detail["loc"])
+        if detail["type"] not in _NOT_TEXT or len(path) < 3 or path[0] not in ("brokers", "links", "topics"):
+            continue
+        values: list[Any] = [plain]
+        for segment in path:
+            # The path of a null key is not in the data.
+            values.append(values[-1][segment] if isinstance(segment, int) else values[-1].get(segment, {}))
+        entry, parent, value = values[2], values[-2], values[-1]
+        variable = VARIABLE.fullmatch(value) if isinstance(value, str) else None
+        # A misspelt `for_each` has its own finding.
+        for_each = entry.get(nearest("for_each", list(map(str, entry))))
+        if variable and for_each is not None and (path[0] != "topics" or is_table(for_each)):
+            del parent[path[-1]]
+            by_entry.setdefault(path[:2], []).append(TypedVariable(variable[1], path, detail["loc"], entry, parent))
+    return by_entry
+
+
+def route_of(plain: Any, location: tuple[str | int, ...]) -> tuple[Path, bool]:
+    """Convert a pydantic error location to a node path, and return whether it refers to the key.
+
+    Union tags in the location are skipped.
+    """
+    path: list[str | int] = []
+    current = plain
+    for segment in location:
+        if isinstance(current, dict):
+            if segment in current:
+                current = current[segment]
+                path.append(segment)
+            elif segment == NULL_SEGMENT and NULL_KEY in current:
+                current = current[NULL_KEY]
+                path.append(NULL_SEGMENT)
+        elif isinstance(current, list) and isinstance(segment, int) and segment < len(current):
+            current = current[segment]
+            path.append(segment)
+    return tuple(path), bool(location) and location[-1] == "[key]"
 
 
 def _takes_list_of_ids(path: Path) -> bool:

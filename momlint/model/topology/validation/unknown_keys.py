@@ -1,6 +1,6 @@
 """Finds the key that an unknown key stands for: a similar spelling, or the word of another product.
 
-Looks up the valid fields and the expected value for a location in a topology document.
+`slot` looks up the valid fields and the expected value for a location in a topology document.
 """
 
 from __future__ import annotations

@@ -1,9 +1,6 @@
-"""Gives one help to all errors in a section that has another meaning than its author thinks.
+"""Words the help for an unknown key, and for a section that has another meaning than its author thinks.
 
-``clients`` and ``sites`` describe event ordering, and ``queues`` needs broker files. New users write them in a design.
-A help for each error would lead them further into that section.
-
-Words the help for an unknown key. The valid keys depend on the protocol, which any document may state.
+The valid keys depend on the protocol, which any document may state.
 """
 
 from __future__ import annotations
@@ -42,8 +39,25 @@ _EXAMPLES: Final = {
 }
 
 
+def explain_unknown_keys(documents: Sequence[ValidatedDocument], *, has_files: bool) -> None:
+    """Add the help to each finding about an unknown key. Broker files decide the protocol if no document does."""
+    routing = _routing_of(documents, has_files=has_files)
+    for checked in documents:
+        unmatched = {place.path[-1] for place, key in checked.unknown_keys.items() if key.meant in (None, UNMODELLED)}
+        for index, draft in enumerate(checked.drafts):
+            unknown = checked.unknown_keys.get(draft.place)
+            if unknown is not None and not draft.help:
+                if unknown.meant is None and len(unmatched) > _MOST_UNMATCHED:
+                    unknown = unknown._replace(meant=UNMODELLED)
+                checked.drafts[index] = _explained(draft, unknown, routing)
+
+
 def explain_mistaken_sections(documents: Sequence[ValidatedDocument], *, has_files: bool) -> None:
-    """Replace the help of the errors in those sections."""
+    """Replace the help of the errors in those sections.
+
+    ``clients`` and ``sites`` describe event ordering, and ``queues`` needs broker files. New users write them in a
+    design. A help for each error would lead them further into that section.
+    """
     written = {section for checked in documents for section in checked.order}
     if "queues" in written and not has_files:
         _give_help(documents, "queues", QUEUES_IN_DESIGN)
@@ -91,19 +105,6 @@ class _Routing(NamedTuple):
     has_files: bool
     #: Whether a link has a kind that takes no filters.
     has_unfiltered_link: bool
-
-
-def explain_unknown_keys(documents: Sequence[ValidatedDocument], *, has_files: bool) -> None:
-    """Add the help to each finding about an unknown key. Broker files decide the protocol if no document does."""
-    routing = _routing_of(documents, has_files=has_files)
-    for checked in documents:
-        unmatched = {place.path[-1] for place, key in checked.unknown_keys.items() if key.meant in (None, UNMODELLED)}
-        for index, draft in enumerate(checked.drafts):
-            unknown = checked.unknown_keys.get(draft.place)
-            if unknown is not None and not draft.help:
-                if unknown.meant is None and len(unmatched) > _MOST_UNMATCHED:
-                    unknown = unknown._replace(meant=UNMODELLED)
-                checked.drafts[index] = _explained(draft, unknown, routing)
 
 
 def _routing_of(documents: Sequence[ValidatedDocument], *, has_files: bool) -> _Routing:

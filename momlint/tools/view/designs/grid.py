@@ -1,6 +1,4 @@
-"""Lay out a diagram as a reference architecture.
-
-Place the boxes of a reference architecture, and the frames of its sites and zones.
+"""Lays out a diagram as a reference architecture: places its boxes, and the frames of its sites and zones.
 
 A *column* is a zone, or the part of a site outside its zones. A *block* holds the columns of one site, or the zones
 that clusters without a site join. Blocks stand side by side on a *shelf*, and those that a cluster crosses share one.

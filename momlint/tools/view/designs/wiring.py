@@ -1,12 +1,10 @@
-"""Draw the links and the client failover of a reference architecture, and label the links.
+"""Routes and labels the links and the client failover of a reference architecture.
+
+A link runs in horizontal and vertical steps, along the lines of a lattice. It takes the cheapest path, where bends,
+crossings and the borders of frames cost extra. Earlier links get the better paths.
 
 A label that every link has is in the legend. One that finds no room, or a long one that several links have, becomes a
 number that the legend explains. So do the equal labels, and those of the same entry.
-
-Route links in horizontal and vertical steps between boxes whose positions are fixed.
-
-A link follows the lines of a lattice. It takes the cheapest path, where bends, crossings and the borders of frames cost
-extra. Earlier links get the better paths.
 """
 
 from __future__ import annotations

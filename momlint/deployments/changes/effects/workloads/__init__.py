@@ -1,1 +1,1 @@
-"""Compares the containers that run brokers, and the volumes that hold their data."""
+"""Compares the containers that run brokers, and the volumes that hold their data. Start with `comparison`."""

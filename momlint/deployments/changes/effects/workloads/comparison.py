@@ -1,6 +1,6 @@
-"""Finds the edits of a broker's Service that Kubernetes refuses. A Service keeps its ``clusterIP`` for life.
+"""Pairs the brokers of two revisions, and compares each pair and its Service.
 
-Pairs the brokers of two revisions, and compares each pair.
+Kubernetes refuses some edits of a Service. For example, a Service keeps its ``clusterIP`` for life.
 """
 
 from __future__ import annotations
@@ -55,6 +55,29 @@ _IDENTITIES: tuple[Callable[[Workload], Hashable], ...] = (
 )
 
 
+def workload_changes(
+    old: Collection[Workload], new: Collection[Workload], unread: set[str], changed: Mapping[str, bytes]
+) -> Iterator[Change]:
+    """Yield the effects on each broker of the base.
+
+    `unread` has the new files and scopes that were not read in full, and `changed` the new content of the edited files.
+    """
+    remaining = {(entry.managed.at.file, entry.managed.address) for entry in new}
+    for olds, news in matched_groups(old, new, _IDENTITIES):
+        is_paired = len(olds) == len(news) and len({entry.managed.scope for entry in olds}) == 1
+        for number, before in enumerate(olds):
+            managed = before.managed
+            if is_paired:
+                for change in _edited(before, news[number]):
+                    yield change if before.can_exist else replace(change, effect=ChangeEffect.HARMLESS)
+            elif not before.can_exist or managed.persistence in (Persistence.LOST, Persistence.ROLLING):
+                yield Change(ChangeEffect.HARMLESS, managed)
+            elif news or (managed.at.file, managed.address) in remaining or _may_remain(managed, unread, changed):
+                yield Change(ChangeEffect.UNCHECKED, managed)
+            else:
+                yield Change(ChangeEffect.REMOVED, managed)
+
+
 def service_changes(old: Mapping[str, bytes], new: Mapping[str, bytes], ports: Collection[str]) -> Iterator[Change]:
     """Yield the effects of a new ``clusterIP`` on each Service that has one of the `ports`."""
     for file, data in old.items():
@@ -87,29 +110,6 @@ def _services(file: str, data: bytes, ports: Collection[str]) -> dict[tuple[str,
                 fields={_ADDRESS: fields[_ADDRESS]} if address else {},
             )
     return services
-
-
-def workload_changes(
-    old: Collection[Workload], new: Collection[Workload], unread: set[str], changed: Mapping[str, bytes]
-) -> Iterator[Change]:
-    """Yield the effects on each broker of the base.
-
-    `unread` has the new files and scopes that were not read in full, and `changed` the new content of the edited files.
-    """
-    remaining = {(entry.managed.at.file, entry.managed.address) for entry in new}
-    for olds, news in matched_groups(old, new, _IDENTITIES):
-        is_paired = len(olds) == len(news) and len({entry.managed.scope for entry in olds}) == 1
-        for number, before in enumerate(olds):
-            managed = before.managed
-            if is_paired:
-                for change in _edited(before, news[number]):
-                    yield change if before.can_exist else replace(change, effect=ChangeEffect.HARMLESS)
-            elif not before.can_exist or managed.persistence in (Persistence.LOST, Persistence.ROLLING):
-                yield Change(ChangeEffect.HARMLESS, managed)
-            elif news or (managed.at.file, managed.address) in remaining or _may_remain(managed, unread, changed):
-                yield Change(ChangeEffect.UNCHECKED, managed)
-            else:
-                yield Change(ChangeEffect.REMOVED, managed)
 
 
 def is_forced(fields: Mapping[str, FieldValue]) -> bool:

@@ -1,8 +1,7 @@
-"""Describes each broker of a revision: its definition, variables, config files and data folder.
+"""Describes each broker of a revision: its definition, variables, config files, storage and limits.
 
-Describes the limits that a broker's settings, commands and policies give to its existing topics and queues.
-
-Names the storage that holds a broker's data folder, as Docker or Kubernetes does.
+The storage holds the broker's data folder, and has the name that Docker or Kubernetes gives it. The limits are those
+that the broker's settings, commands and policies give to its existing topics and queues.
 """
 
 from __future__ import annotations
@@ -73,17 +72,6 @@ class Workload(NamedTuple):
     stores: tuple[ManagedObject, ...] = ()
 
 
-class _Runner(NamedTuple):
-    """A broker with the member that it runs. A loose config file has no `service`."""
-
-    broker: Broker
-    member: ClusterMember
-    cluster: Cluster
-    project: Project
-    service: Service | None
-    imports: BrokerImports | None
-
-
 def workloads_of(
     clusters: Sequence[Cluster],
     brokers: Sequence[Broker],
@@ -100,6 +88,17 @@ def workloads_of(
         if broker.id in members:
             project = replace(project, origins={**project.origins, **broker.origins})
             yield _workload(_Runner(broker, *members[broker.id], project, service, imports.get(broker.id)))
+
+
+class _Runner(NamedTuple):
+    """A broker with the member that it runs. A loose config file has no `service`."""
+
+    broker: Broker
+    member: ClusterMember
+    cluster: Cluster
+    project: Project
+    service: Service | None
+    imports: BrokerImports | None
 
 
 def _workload(runner: _Runner) -> Workload:

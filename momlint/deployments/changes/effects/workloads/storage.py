@@ -1,8 +1,7 @@
-"""Compares the PersistentVolumeClaims that hold brokers' data. They are read from the edited files.
+"""Finds the edits of what brokers store their data in.
 
-Names the edits of what brokers store their data in: volumes, storage classes and coordinators such as ZooKeeper.
-
-No reader describes these objects, so they are read from the edited files. The table has no rows for them.
+No reader describes these objects, so they are read from the edited files. PersistentVolumeClaims are compared. The
+table has no rows for volumes, storage classes and coordinators such as ZooKeeper, so their edits are only named.
 """
 
 from __future__ import annotations
@@ -36,6 +35,37 @@ _STORAGE_KINDS = ("PersistentVolume", "StorageClass")
 _COORDINATOR = "coordinator"
 
 
+def claim_changes(
+    old: ManagedObjects, new: ManagedObjects, old_brokers: Collection[Workload], new_brokers: Collection[Workload]
+) -> Iterator[Change]:
+    """Yield the effects on the claims that a broker mounts in both revisions."""
+    mounted = {(broker.managed.scope, broker.claim) for broker in new_brokers}
+    identities = (lambda claim: (claim.scope, claim.broker, claim.name), lambda claim: claim.name)
+    for olds, news in matched_groups(old.objects, new.objects, identities):
+        for claim in olds:
+            user = _user(claim, old_brokers)
+            if user is not None and (news or (user.managed.scope, user.claim) in mounted):
+                held = replace(claim, contents=user.managed.contents, deployed_by=user.managed.deployed_by)
+                yield from _compared(held, news, may_remain=bool(new.unread))
+
+
+def supporting_changes(
+    old: Mapping[str, bytes], new: Mapping[str, bytes], deployed: Mapping[str, bytes], coordinators: str
+) -> Iterator[Change]:
+    """Yield the edits between the `old` and `new` files that may concern the brokers in the `deployed` files.
+
+    `coordinators` matches the image of a coordinator.
+    """
+    used = [managed for managed in _objects(old, coordinators) if _may_be_used(managed, deployed)]
+    identities = (lambda managed: (managed.scope, managed.address), lambda managed: managed.address)
+    for olds, news in matched_groups(used, _objects(new, coordinators), identities):
+        for managed in olds:
+            if len(news) == 1:
+                yield from compare_pair(managed, news[0])
+            else:
+                yield Change(ChangeEffect.UNCHECKED, managed)
+
+
 def read_claims(contents: Mapping[str, bytes]) -> ManagedObjects:
     """Return the claims in some files. The `broker` of a claim is its namespace."""
     claims = ManagedObjects()
@@ -67,20 +97,6 @@ def files_naming(claims: ManagedObjects, contents: Mapping[str, bytes]) -> set[s
     return {file for file, data in contents.items() if any(name in data for name in names)}
 
 
-def claim_changes(
-    old: ManagedObjects, new: ManagedObjects, old_brokers: Collection[Workload], new_brokers: Collection[Workload]
-) -> Iterator[Change]:
-    """Yield the effects on the claims that a broker mounts in both revisions."""
-    mounted = {(broker.managed.scope, broker.claim) for broker in new_brokers}
-    identities = (lambda claim: (claim.scope, claim.broker, claim.name), lambda claim: claim.name)
-    for olds, news in matched_groups(old.objects, new.objects, identities):
-        for claim in olds:
-            user = _user(claim, old_brokers)
-            if user is not None and (news or (user.managed.scope, user.claim) in mounted):
-                held = replace(claim, contents=user.managed.contents, deployed_by=user.managed.deployed_by)
-                yield from _compared(held, news, may_remain=bool(new.unread))
-
-
 def _compared(claim: ManagedObject, successors: Sequence[ManagedObject], *, may_remain: bool) -> list[Change]:
     # A document without access modes is a patch, or Kubernetes has refused it.
     is_whole = "spec.accessModes" in claim.fields
@@ -96,23 +112,6 @@ def _user(claim: ManagedObject, brokers: Collection[Workload]) -> Workload | Non
         broker for broker in brokers if broker.claim == claim.name and may_be_equal(broker.namespace, claim.broker)
     )
     return max(users, key=lambda user: nearness(user.managed.at.file, claim.at.file), default=None)
-
-
-def supporting_changes(
-    old: Mapping[str, bytes], new: Mapping[str, bytes], deployed: Mapping[str, bytes], coordinators: str
-) -> Iterator[Change]:
-    """Yield the edits between the `old` and `new` files that may concern the brokers in the `deployed` files.
-
-    `coordinators` matches the image of a coordinator.
-    """
-    used = [managed for managed in _objects(old, coordinators) if _may_be_used(managed, deployed)]
-    identities = (lambda managed: (managed.scope, managed.address), lambda managed: managed.address)
-    for olds, news in matched_groups(used, _objects(new, coordinators), identities):
-        for managed in olds:
-            if len(news) == 1:
-                yield from compare_pair(managed, news[0])
-            else:
-                yield Change(ChangeEffect.UNCHECKED, managed)
 
 
 def _objects(contents: Mapping[str, bytes], coordinators: str) -> Iterator[ManagedObject]:
