@@ -1,7 +1,8 @@
 """Evaluates IAM policy statements for one request. What it does not model gives an unknown verdict (None).
 
-`decide` is the entry point, and `condition_holds` evaluates the ``Condition`` element of one statement. There, `_key` describes
-the value that a request has for a condition key such as ``aws:SourceArn``, and `_condition` applies the operator to it.
+`decide` is the entry point, and `condition_holds` evaluates the ``Condition`` element of one statement. There, `_key`
+describes the value that a request has for a condition key such as ``aws:SourceArn``, and `_condition` applies the
+operator to it.
 
 `managed_statement` knows the common AWS managed policies of senders' roles by name.
 """

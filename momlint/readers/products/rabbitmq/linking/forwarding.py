@@ -1,7 +1,7 @@
 """Computes the topics that cross each RabbitMQ link, and the subscriptions that queue bindings imply.
 
-`links.link` calls `Forwarding.run`, which turns the flows from `traffic` into the filters of each route. `keys_across_types`
-finds the routing keys that cross a federation link between exchanges of different types.
+`links.link` calls `Forwarding.run`, which turns the flows from `traffic` into the filters of each route.
+`keys_across_types` finds the routing keys that cross a federation link between exchanges of different types.
 
 Terms:
 
