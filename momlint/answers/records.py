@@ -1,14 +1,21 @@
-"""Sums up the violated routes of one scenario: how many they are, and which brokers they affect.
+"""Defines the answer to one question: what happens to a route in a scenario?
 
-A lost route is *cut* if no working links lead from its publisher's broker to its subscriber's. One side of the cut has
-the brokers that the publisher still reaches, and the other has those that still reach the subscriber. The end on the
-smaller side is *cut off*. If both sides are equally large, both ends are.
+Routed and bridged topologies give the same records. ``trace``, ``why``, ``diff``, ``view`` and the editors select
+routes and scenarios, and format the answers. For example::
 
-A set of brokers is an integer with one bit per broker.
+    answers = RoutedAnswers(topology)
+    answer = answers.of(Route(publisher, subscriber, "orders"), answers.scenario(failed=["hub-a"]))
 
-Defines what the analysers add to `momlint.model.failures` when a command asks about one message.
+Brokers, links and colours are indices into the lists of the `Topology`. Counts and worst examples come from the
+searches' arrays and bit sets. A walk is computed only if a command shows it.
 
-Only `Sharing` concerns routed topologies. In a bridged one, a message has many copies, and its ends may be clients.
+`damage_of` sums up the violated routes of one scenario. A lost route is *cut* if no working links lead from its
+publisher's broker to its subscriber's. One side of the cut has the brokers that the publisher still reaches, and the
+other has those that still reach the subscriber. The end on the smaller side is *cut off*. If both sides are equally
+large, both ends are. A set of brokers is an integer with one bit per broker.
+
+The records from `Sharing` onwards answer for one message, and only `Sharing` concerns routed topologies. In a bridged
+one, a message has many copies, and its ends may be clients.
 """
 
 from __future__ import annotations
@@ -87,6 +94,249 @@ StopReason: TypeAlias = Literal[
     "client",
     "store",
 ]
+
+
+class Route(NamedTuple):
+    """The home brokers of a publisher and a subscriber. Without a `topic`, it stands for all that need the pair.
+
+    Only a bridged topology has clients, queues and forbidden routes. Its analyser sets `group` to find the route again.
+    """
+
+    publisher: int
+    subscriber: int
+    #: The key of an entry of ``topics``.
+    topic: str | None = None
+    sender: ClientEnd | None = None
+    receiver: ClientEnd | None = None
+    queue: QueueSubscriber | None = None
+    is_forbidden: bool = False
+    group: int = -1
+
+
+class Hop(NamedTuple):
+    """One step of a message. `link` is -1 if there is none. `place` is its routing entry or filter, unless computed."""
+
+    tail: int
+    head: int
+    link: int
+    place: Place | None = None
+
+
+class Stop(NamedTuple):
+    """Why a message for `goal` gets no further than `broker`. `hop` is the step that it cannot take, if any."""
+
+    reason: StopReason
+    broker: int
+    goal: int
+    hop: Hop | None = None
+    #: The line to blame. A client or a store has a `location` in its own file instead.
+    place: Place | None = None
+    location: Location | None = None
+    #: A clause that describes the fault of a `client` or a `store`, or a name that the subscriber does not read.
+    clause: str = ""
+    client: ClientEnd | None = None
+    store: Store | None = None
+
+
+class Walk(NamedTuple):
+    """The path of one copy of a message. It arrives unless it has a `stop`. A loop ends at a repeated broker."""
+
+    source: int
+    hops: tuple[Hop, ...] = ()
+    stop: Stop | None = None
+    latency_ms: Fraction = Fraction(0)
+    #: Whether anything on the path states a time, and the number of its links that state none.
+    is_timed: bool = False
+    untimed_links: int = 0
+    overruns: tuple[Overrun, ...] = ()
+    #: The name of the message at the last broker, in a bridged topology.
+    topic: str = ""
+    #: The choices that lead to this path. With `is_tie`, a broker breaks a tie differently from momlint.
+    uplinks: tuple[Uplink, ...] = ()
+    is_tie: bool = False
+
+    @property
+    def brokers(self) -> tuple[int, ...]:
+        """Return the brokers that the message visits."""
+        return (self.source, *(hop.head for hop in self.hops))
+
+    @property
+    def arrives(self) -> bool:
+        """Return whether the message is delivered."""
+        return self.stop is None
+
+    @property
+    def end(self) -> End:
+        """Return how the path ends."""
+        if self.stop is None:
+            return "arrived"
+        return "looped" if self.stop.reason == "loop" else "stopped"
+
+    @property
+    def attempted(self) -> tuple[Hop, ...]:
+        """Return the hops, followed by the one that the message cannot take."""
+        return self.hops if self.stop is None or self.stop.hop is None else (*self.hops, self.stop.hop)
+
+
+class RouteAnswer(NamedTuple):
+    """What happens to the messages of a route in a scenario.
+
+    `source` and `dest` serve the ends after any takeover. An end that is `down` stays at its failed broker. The first
+    of `walks` is the usual path. The others need an uplink or a tie, or carry further copies.
+    """
+
+    status: Status
+    source: int
+    dest: int
+    walks: tuple[Walk, ...] = ()
+    moves: tuple[Move, ...] = ()
+    down: tuple[int, ...] = ()
+    #: Whether no chain of working links joins the ends.
+    is_cut: bool = False
+    #: The budgets that some walk exceeds without a tie.
+    overruns: tuple[Overrun, ...] = ()
+    #: Whether no entry of the route must survive the scenario. A loss is then ``exempt``, and no budget applies.
+    is_unbound: bool = False
+
+    @property
+    def arrives(self) -> bool:
+        """Return whether the message is delivered, if the brokers break ties as momlint does."""
+        return self.status in ("holds", "late", "in doubt")
+
+    @property
+    def choices(self) -> list[Walk]:
+        """Return the path over each choice of uplinks. A route without a choice has none."""
+        return [walk for walk in self.walks if walk.uplinks and not walk.is_tie]
+
+    @property
+    def ties(self) -> list[Walk]:
+        """Return the equally short paths that lose the message or exceed a budget."""
+        return [walk for walk in self.walks if walk.is_tie]
+
+    @property
+    def worst(self) -> Walk:
+        """Return the path that shows the status best, without a tie. The answer must have a walk."""
+        usual, choices = self.walks[0], self.choices
+        for walk in (usual, *choices):
+            if not walk.arrives:
+                return walk
+        if not (choices and self.overruns):
+            return usual
+        if self.overruns[0].key == "max_hops":
+            return max(choices, key=lambda walk: len(walk.hops))
+        return max(choices, key=lambda walk: walk.latency_ms)
+
+    @property
+    def stop(self) -> Stop | None:
+        """Return why a message does not arrive, if it was sent."""
+        return self.worst.stop if self.walks else None
+
+    @property
+    def measures(self) -> tuple[int, Fraction]:
+        """Return the hops and the latency of the usual path, or the highest of all choices if the route is late."""
+        walks = (self.choices if self.overruns else ()) or self.walks[:1]
+        return max(len(walk.hops) for walk in walks), max(walk.latency_ms for walk in walks)
+
+
+class Length(NamedTuple):
+    """The latency or the hops of a longest route. If it `is_least`, a case that was not measured may be longer."""
+
+    value: float
+    budget: float
+    unit: Literal["ms", "hops"]
+    is_least: bool = False
+
+    @property
+    def load(self) -> float:
+        """Return the share of the budget that the route uses."""
+        if not self.budget:
+            return math.inf if self.value else 1.0
+        return self.value / self.budget
+
+
+class Tally(NamedTuple):
+    """The number of a requirement's routes with each status in one scenario, their longest, and the worst of them."""
+
+    counts: Counter[Status]
+    lengths: tuple[Length, ...]
+    example: Route
+
+    def doubting(self, *statuses: Status) -> Tally:
+        """Count the routes with some statuses as in doubt."""
+        counts = self.counts.copy()
+        for status in statuses:
+            counts["in doubt"] += counts.pop(status, 0)
+        return self._replace(counts=+counts)
+
+
+class WorstFailure(NamedTuple):
+    """The tolerated failure that leaves the budgets of a requirement the least room, and the longest path in it."""
+
+    failure: Failure
+    lengths: tuple[Length, ...]
+    walk: Walk
+
+
+class StoppedStore(NamedTuple):
+    """A store at a broker that refuses writes, unless it `is_out_of_reach` because it is down or cut off.
+
+    If no path leads from a stream to its subscribers, `broker` is theirs.
+    """
+
+    broker: int
+    name: str
+    is_out_of_reach: bool = False
+
+
+class Damage(NamedTuple):
+    """The brokers that the violated routes of a scenario affect (see `momlint.answers.records`)."""
+
+    #: The number of lost routes that have no path, and their ends on the smaller side of the cut.
+    cut_routes: int = 0
+    cut_off: tuple[int, ...] = ()
+    #: Both ends of the other lost routes, and of the late ones.
+    losing: tuple[int, ...] = ()
+    late: tuple[int, ...] = ()
+    #: The brokers that a forbidden message reaches.
+    leaked_to: tuple[int, ...] = ()
+    #: The failed brokers whose clients have no working failover target, and need one.
+    stranded: tuple[int, ...] = ()
+    #: The stores that stop a route. One that fails only for that reason loses no message, so its ends are not `losing`.
+    stopped_stores: tuple[StoppedStore, ...] = ()
+    #: The brokers whose subscribers get nothing because of such a store, or because their publishers are stranded.
+    waiting: tuple[int, ...] = ()
+    #: The keys of the requirements whose messages they wait for.
+    awaited: tuple[str, ...] = ()
+    #: The failover targets that lack the earlier messages of their new subscribers. Only a finding has them.
+    empty_standbys: tuple[int, ...] = ()
+
+
+class Answers(Protocol):
+    """The answers about one topology."""
+
+    def routes(self) -> Iterator[Route]:
+        """Yield the routes that the topology requires or forbids."""
+        ...
+
+    def scenario(self, failed: Sequence[str] = (), colour: str | None = None) -> Scenario:
+        """Return a declared scenario, or else the one in which some links, brokers and groups are down."""
+        ...
+
+    def declared(self) -> list[Scenario]:
+        """Return the scenario of each declared colour."""
+        ...
+
+    def of(self, route: Route, scenario: Scenario) -> RouteAnswer:
+        """Return what happens to a route in a scenario."""
+        ...
+
+    def witnessed(self, witness: Witness) -> Scenario | None:
+        """Return the colour or the cut of a witness, or else normal operation. Return None if it has no answers."""
+        ...
+
+    def damage(self, scenario: Scenario, skipped: Container[str | None] = ()) -> Damage:
+        """Sum up the violated routes of a scenario, except those of the entries with the `skipped` keys."""
+        ...
 
 
 class ViolatedRoutes(NamedTuple):
@@ -323,131 +573,6 @@ class Explanation(NamedTuple):
     crossings: Sequence[Crossing] = ()
 
 
-class Hop(NamedTuple):
-    """One step of a message. `link` is -1 if there is none. `place` is its routing entry or filter, unless computed."""
-
-    tail: int
-    head: int
-    link: int
-    place: Place | None = None
-
-
-class Stop(NamedTuple):
-    """Why a message for `goal` gets no further than `broker`. `hop` is the step that it cannot take, if any."""
-
-    reason: StopReason
-    broker: int
-    goal: int
-    hop: Hop | None = None
-    #: The line to blame. A client or a store has a `location` in its own file instead.
-    place: Place | None = None
-    location: Location | None = None
-    #: A clause that describes the fault of a `client` or a `store`, or a name that the subscriber does not read.
-    clause: str = ""
-    client: ClientEnd | None = None
-    store: Store | None = None
-
-
-class Walk(NamedTuple):
-    """The path of one copy of a message. It arrives unless it has a `stop`. A loop ends at a repeated broker."""
-
-    source: int
-    hops: tuple[Hop, ...] = ()
-    stop: Stop | None = None
-    latency_ms: Fraction = Fraction(0)
-    #: Whether anything on the path states a time, and the number of its links that state none.
-    is_timed: bool = False
-    untimed_links: int = 0
-    overruns: tuple[Overrun, ...] = ()
-    #: The name of the message at the last broker, in a bridged topology.
-    topic: str = ""
-    #: The choices that lead to this path. With `is_tie`, a broker breaks a tie differently from momlint.
-    uplinks: tuple[Uplink, ...] = ()
-    is_tie: bool = False
-
-    @property
-    def brokers(self) -> tuple[int, ...]:
-        """Return the brokers that the message visits."""
-        return (self.source, *(hop.head for hop in self.hops))
-
-    @property
-    def arrives(self) -> bool:
-        """Return whether the message is delivered."""
-        return self.stop is None
-
-    @property
-    def end(self) -> End:
-        """Return how the path ends."""
-        if self.stop is None:
-            return "arrived"
-        return "looped" if self.stop.reason == "loop" else "stopped"
-
-    @property
-    def attempted(self) -> tuple[Hop, ...]:
-        """Return the hops, followed by the one that the message cannot take."""
-        return self.hops if self.stop is None or self.stop.hop is None else (*self.hops, self.stop.hop)
-
-
-class RouteAnswer(NamedTuple):
-    """What happens to the messages of a route in a scenario.
-
-    `source` and `dest` serve the ends after any takeover. An end that is `down` stays at its failed broker. The first
-    of `walks` is the usual path. The others need an uplink or a tie, or carry further copies.
-    """
-
-    status: Status
-    source: int
-    dest: int
-    walks: tuple[Walk, ...] = ()
-    moves: tuple[Move, ...] = ()
-    down: tuple[int, ...] = ()
-    #: Whether no chain of working links joins the ends.
-    is_cut: bool = False
-    #: The budgets that some walk exceeds without a tie.
-    overruns: tuple[Overrun, ...] = ()
-    #: Whether no entry of the route must survive the scenario. A loss is then ``exempt``, and no budget applies.
-    is_unbound: bool = False
-
-    @property
-    def arrives(self) -> bool:
-        """Return whether the message is delivered, if the brokers break ties as momlint does."""
-        return self.status in ("holds", "late", "in doubt")
-
-    @property
-    def choices(self) -> list[Walk]:
-        """Return the path over each choice of uplinks. A route without a choice has none."""
-        return [walk for walk in self.walks if walk.uplinks and not walk.is_tie]
-
-    @property
-    def ties(self) -> list[Walk]:
-        """Return the equally short paths that lose the message or exceed a budget."""
-        return [walk for walk in self.walks if walk.is_tie]
-
-    @property
-    def worst(self) -> Walk:
-        """Return the path that shows the status best, without a tie. The answer must have a walk."""
-        usual, choices = self.walks[0], self.choices
-        for walk in (usual, *choices):
-            if not walk.arrives:
-                return walk
-        if not (choices and self.overruns):
-            return usual
-        if self.overruns[0].key == "max_hops":
-            return max(choices, key=lambda walk: len(walk.hops))
-        return max(choices, key=lambda walk: walk.latency_ms)
-
-    @property
-    def stop(self) -> Stop | None:
-        """Return why a message does not arrive, if it was sent."""
-        return self.worst.stop if self.walks else None
-
-    @property
-    def measures(self) -> tuple[int, Fraction]:
-        """Return the hops and the latency of the usual path, or the highest of all choices if the route is late."""
-        walks = (self.choices if self.overruns else ()) or self.walks[:1]
-        return max(len(walk.hops) for walk in walks), max(walk.latency_ms for walk in walks)
-
-
 class MessageAnswer(NamedTuple):
     """What happens to one message between brokers. `topic` is its name at the first one.
 
@@ -550,121 +675,3 @@ class InterestChange(NamedTuple):
     published: TopicDescription
     names: TopicDescription
     sources: tuple[str, ...]
-
-
-class Route(NamedTuple):
-    """The home brokers of a publisher and a subscriber. Without a `topic`, it stands for all that need the pair.
-
-    Only a bridged topology has clients, queues and forbidden routes. Its analyser sets `group` to find the route again.
-    """
-
-    publisher: int
-    subscriber: int
-    #: The key of an entry of ``topics``.
-    topic: str | None = None
-    sender: ClientEnd | None = None
-    receiver: ClientEnd | None = None
-    queue: QueueSubscriber | None = None
-    is_forbidden: bool = False
-    group: int = -1
-
-
-class Length(NamedTuple):
-    """The latency or the hops of a longest route. If it `is_least`, a case that was not measured may be longer."""
-
-    value: float
-    budget: float
-    unit: Literal["ms", "hops"]
-    is_least: bool = False
-
-    @property
-    def load(self) -> float:
-        """Return the share of the budget that the route uses."""
-        if not self.budget:
-            return math.inf if self.value else 1.0
-        return self.value / self.budget
-
-
-class Tally(NamedTuple):
-    """The number of a requirement's routes with each status in one scenario, their longest, and the worst of them."""
-
-    counts: Counter[Status]
-    lengths: tuple[Length, ...]
-    example: Route
-
-    def doubting(self, *statuses: Status) -> Tally:
-        """Count the routes with some statuses as in doubt."""
-        counts = self.counts.copy()
-        for status in statuses:
-            counts["in doubt"] += counts.pop(status, 0)
-        return self._replace(counts=+counts)
-
-
-class WorstFailure(NamedTuple):
-    """The tolerated failure that leaves the budgets of a requirement the least room, and the longest path in it."""
-
-    failure: Failure
-    lengths: tuple[Length, ...]
-    walk: Walk
-
-
-class StoppedStore(NamedTuple):
-    """A store at a broker that refuses writes, unless it `is_out_of_reach` because it is down or cut off.
-
-    If no path leads from a stream to its subscribers, `broker` is theirs.
-    """
-
-    broker: int
-    name: str
-    is_out_of_reach: bool = False
-
-
-class Damage(NamedTuple):
-    """The brokers that the violated routes of a scenario affect (see `momlint.answers.records`)."""
-
-    #: The number of lost routes that have no path, and their ends on the smaller side of the cut.
-    cut_routes: int = 0
-    cut_off: tuple[int, ...] = ()
-    #: Both ends of the other lost routes, and of the late ones.
-    losing: tuple[int, ...] = ()
-    late: tuple[int, ...] = ()
-    #: The brokers that a forbidden message reaches.
-    leaked_to: tuple[int, ...] = ()
-    #: The failed brokers whose clients have no working failover target, and need one.
-    stranded: tuple[int, ...] = ()
-    #: The stores that stop a route. One that fails only for that reason loses no message, so its ends are not `losing`.
-    stopped_stores: tuple[StoppedStore, ...] = ()
-    #: The brokers whose subscribers get nothing because of such a store, or because their publishers are stranded.
-    waiting: tuple[int, ...] = ()
-    #: The keys of the requirements whose messages they wait for.
-    awaited: tuple[str, ...] = ()
-    #: The failover targets that lack the earlier messages of their new subscribers. Only a finding has them.
-    empty_standbys: tuple[int, ...] = ()
-
-
-class Answers(Protocol):
-    """The answers about one topology."""
-
-    def routes(self) -> Iterator[Route]:
-        """Yield the routes that the topology requires or forbids."""
-        ...
-
-    def scenario(self, failed: Sequence[str] = (), colour: str | None = None) -> Scenario:
-        """Return a declared scenario, or else the one in which some links, brokers and groups are down."""
-        ...
-
-    def declared(self) -> list[Scenario]:
-        """Return the scenario of each declared colour."""
-        ...
-
-    def of(self, route: Route, scenario: Scenario) -> RouteAnswer:
-        """Return what happens to a route in a scenario."""
-        ...
-
-    def witnessed(self, witness: Witness) -> Scenario | None:
-        """Return the colour or the cut of a witness, or else normal operation. Return None if it has no answers."""
-        ...
-
-    def damage(self, scenario: Scenario, skipped: Container[str | None] = ()) -> Damage:
-        """Sum up the violated routes of a scenario, except those of the entries with the `skipped` keys."""
-        ...

@@ -1,31 +1,6 @@
-"""Lists the client settings that a proof needs, such as ``acks=all`` for the producers of a replicated topic.
+"""Defines `Design`, the input of every product's plan, and finds the parts that are the same for every product.
 
-This covers the clients that an entry of ``topics`` names only by their brokers. The files of a named service show its
-settings, so other checks judge those.
-
-Finds the keys of a design that describe another program, and the links that the files therefore leave out.
-
-A link with ``forgets: true`` stands for a program that republishes each message. `check` assumes that program. No
-broker file can implement it, so ``render`` refuses the key, unless the link is ``assumed`` or has an external end.
-
-Names the logins of a design, which are the same for every product. The plan of each product has their grants.
-
-A peer logs in with a certificate, whose common name and file name are the name of its login. For a link from ``shop``
-to ``hub``:
-
-    server-hub, server-shop   the servers themselves
-    link-shop-hub             carries what the plan lets that link carry
-    app-hub, app-shop         the applications at one broker or cluster
-    operator                  the jobs and the operator, who may do everything
-
-A name depends only on its subject, so no other change of the design renames a login.
-
-Finds the links that carry a requirement's messages to its subscribers, and the topic's name after each.
-
-For example, ``sales/1`` goes from ``shop-1`` to ``hub``, and ``sales/2`` from ``shop-2``. Both requirements have one
-signature, so only the first is searched. The second gets the same hops, but over the link of ``shop-2``.
-
-Finds the servers of a design and their host names, which are the same for every product.
+`servers_of` finds the servers and their host names:
 
     brokers:
       "hub-{n}": {for_each: {n: 1..3}, cluster: hub}
@@ -35,7 +10,23 @@ Finds the servers of a design and their host names, which are the same for every
 ``hub`` has the servers ``hub-1`` to ``hub-3``, whose names are their hosts. ``Shop 1`` is one server with the host
 ``shop-1``. ``cloud`` gets no service, and links dial its address.
 
-Defines `Design`, the input of every product's plan, and `Refusal`, a key that no broker file can implement.
+A `Login` uses a certificate, whose common name and file name are its name. That name depends only on its subject, so no
+other change of the design renames it. Each product's plan has the grants. For a link from ``shop`` to ``hub``:
+
+    server-hub, server-shop   the servers themselves
+    link-shop-hub             carries what the plan lets that link carry
+    app-hub, app-shop         the applications at one broker or cluster
+    operator                  the jobs and the operator, who may do everything
+
+`hops_of` finds the links that carry a requirement's messages, and the topic's name after each. If ``sales/1`` goes from
+``shop-1`` to ``hub``, and ``sales/2`` from ``shop-2``, both have one signature and only the first is searched.
+
+`client_settings` lists what a proof needs of the clients that an entry names only by their brokers, such as
+``acks=all``. The files of a named service show its settings, so other checks judge those.
+
+A `Refusal` is a key that no broker file can implement. For example, ``forgets: true`` stands for a program that
+republishes each message. ``check`` assumes that program, but ``render`` refuses the key, unless the link is ``assumed``
+or has an external end.
 """
 
 from __future__ import annotations
@@ -113,6 +104,77 @@ _IP_ADDRESS: Final = re.compile(r"[0-9]{1,3}(?:\.[0-9]{1,3}){3}|[0-9a-f]*:[0-9a-
 _NUMBER: Final = re.compile(r"[0-9]+|0x[0-9a-f]*", re.IGNORECASE)
 #: The longest host name that Linux allows.
 _LONGEST_HOST: Final = 63
+
+
+class Design:
+    """A bridged topology with a product, and the routes that it requires. Its searches raise `TooLarge`.
+
+    `listed` has the settings of its verdict. The plan takes from them the limits that the sums of backlogs need.
+    `earlier` has what the brokers of its folder may hold, and `allows_loss` is ``--allow-loss``.
+    """
+
+    def __init__(
+        self,
+        loaded: LoadedTopology,
+        outcomes: Outcomes,
+        listed: Sequence[Setting] = (),
+        earlier: RecordedPlan | None = None,
+        *,
+        allows_loss: bool = False,
+    ) -> None:
+        assert loaded.topology is not None
+        self.loaded = loaded
+        self.topology = loaded.topology
+        self.outcomes = outcomes
+        self.net = outcomes.net
+        self.listed = listed
+        self.earlier: RecordedPlan = earlier or {}
+        self.allows_loss = allows_loss
+
+    def after(self, earlier: RecordedPlan, *, allows_loss: bool = False) -> Design:
+        """Return the same design for brokers that may run an `earlier` plan."""
+        return Design(self.loaded, self.outcomes, self.listed, earlier, allows_loss=allows_loss)
+
+    @cached_property
+    def finder(self) -> RouteFinder:
+        """Return the source of the ends, the stores and the failures of the requirements."""
+        return RouteFinder(self.net)
+
+    @cached_property
+    def routes(self) -> list[RouteEnds]:
+        """Return each requirement that has a publisher and a subscriber, with the failover targets of both."""
+        return [*self.finder.ends(self.outcomes.listed.required)]
+
+    @cached_property
+    def has_max_outage(self) -> bool:
+        """Return whether a requirement depends on the size of a backlog."""
+        return any(topic.max_outage for topic in self.topology.topics)
+
+    @cached_property
+    def link_entries(self) -> dict[Place, LinkEntry]:
+        """Return the entries of ``links`` in their long form, by their places."""
+        return dict(self.loaded.link_entries())
+
+
+class Refusal(NamedTuple):
+    """A key of a design that no broker file can implement.
+
+    `reason` is a clause such as "a bridge cannot give one name to all the topics of a wildcard". `advice` says what to
+    write instead, such as "rename with `strip` and `add`".
+    """
+
+    place: Place
+    reason: str
+    advice: str = ""
+
+
+def design_of(loaded: LoadedTopology, listed: Sequence[Setting] = ()) -> Design:
+    """Return the design of a valid topology, outside a check. Its searches use only the graph engine."""
+    from momlint.model.bridged.network import net_of
+    from momlint.prove.bridged.loops.search import Outcomes
+
+    assert loaded.topology is not None
+    return Design(loaded, Outcomes(net_of(loaded.topology), "graph"), listed)
 
 
 def client_settings(loaded: LoadedTopology, routes: Sequence[RouteEnds], assumed: Collection[str]) -> Iterator[Setting]:
@@ -449,74 +511,3 @@ def _address_refusals(server: Server) -> Iterator[Refusal]:
             yield Refusal(server.place.below("hosts"), f"in a container, `{host}` is that container itself", advice)
         elif not (_HOST_NAME.fullmatch(host) or _IP_ADDRESS.fullmatch(host)):
             yield Refusal(server.place.below("hosts"), f"an address of `{server.name}` has no valid host", advice)
-
-
-class Design:
-    """A bridged topology with a product, and the routes that it requires. Its searches raise `TooLarge`.
-
-    `listed` has the settings of its verdict. The plan takes from them the limits that the sums of backlogs need.
-    `earlier` has what the brokers of its folder may hold, and `allows_loss` is ``--allow-loss``.
-    """
-
-    def __init__(
-        self,
-        loaded: LoadedTopology,
-        outcomes: Outcomes,
-        listed: Sequence[Setting] = (),
-        earlier: RecordedPlan | None = None,
-        *,
-        allows_loss: bool = False,
-    ) -> None:
-        assert loaded.topology is not None
-        self.loaded = loaded
-        self.topology = loaded.topology
-        self.outcomes = outcomes
-        self.net = outcomes.net
-        self.listed = listed
-        self.earlier: RecordedPlan = earlier or {}
-        self.allows_loss = allows_loss
-
-    def after(self, earlier: RecordedPlan, *, allows_loss: bool = False) -> Design:
-        """Return the same design for brokers that may run an `earlier` plan."""
-        return Design(self.loaded, self.outcomes, self.listed, earlier, allows_loss=allows_loss)
-
-    @cached_property
-    def finder(self) -> RouteFinder:
-        """Return the source of the ends, the stores and the failures of the requirements."""
-        return RouteFinder(self.net)
-
-    @cached_property
-    def routes(self) -> list[RouteEnds]:
-        """Return each requirement that has a publisher and a subscriber, with the failover targets of both."""
-        return [*self.finder.ends(self.outcomes.listed.required)]
-
-    @cached_property
-    def has_max_outage(self) -> bool:
-        """Return whether a requirement depends on the size of a backlog."""
-        return any(topic.max_outage for topic in self.topology.topics)
-
-    @cached_property
-    def link_entries(self) -> dict[Place, LinkEntry]:
-        """Return the entries of ``links`` in their long form, by their places."""
-        return dict(self.loaded.link_entries())
-
-
-class Refusal(NamedTuple):
-    """A key of a design that no broker file can implement.
-
-    `reason` is a clause such as "a bridge cannot give one name to all the topics of a wildcard". `advice` says what to
-    write instead, such as "rename with `strip` and `add`".
-    """
-
-    place: Place
-    reason: str
-    advice: str = ""
-
-
-def design_of(loaded: LoadedTopology, listed: Sequence[Setting] = ()) -> Design:
-    """Return the design of a valid topology, outside a check. Its searches use only the graph engine."""
-    from momlint.model.bridged.network import net_of
-    from momlint.prove.bridged.loops.search import Outcomes
-
-    assert loaded.topology is not None
-    return Design(loaded, Outcomes(net_of(loaded.topology), "graph"), listed)

@@ -1,3 +1,8 @@
+"""Compares the meanings of two lists of allow and deny rules, and finds the rule behind each difference.
+
+For example, ``[allow a.*]`` and ``[deny a.b, allow a.*]`` differ in the name ``a.b``, because of the new denial.
+"""
+
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence

@@ -1,6 +1,6 @@
-"""Find the client applications that receive a message or a set of topics.
+"""Finds the client applications that receive a message or a set of topics.
 
-`replay` decides whether a message is ``refused``. Otherwise a client ``gets`` it if its settings show that it reads the
+`Replay` decides whether a message is ``refused``. Otherwise a client ``gets`` it if its settings show that it reads the
 topic, and else ``may-get`` it.
 """
 

@@ -1,27 +1,18 @@
-"""Compares the deliveries of two versions of a bridged topology, for ``momlint diff``.
+"""Compares the deliveries of two versions of a bridged topology, for ``momlint diff``. Start with `VersionComparison`.
 
-`Difference` compares them in normal operation. Some edits, such as removing a standby address, change nothing until a
-broker fails. So this module also applies each declared scenario and each tolerated failure to both versions.
+`Difference` compares them in normal operation, for all topics. Each version divides a broker's topics into *classes*
+that all links treat alike. A `TopicSpread` lists where one class arrives, and under which rewrites. All topics in the
+intersection of an old and a new class change in the same way, so one example decides the whole intersection.
 
-Finds the topics that stop or start reaching a client because a link changed.
+A message behaves the same in both versions unless it can reach a changed filter, broker or subscription, so only the
+`affected_topics` are compared. Two publishers are *twins* if they have the same neighbours and the same settings for
+those topics. Exchanging their names then changes nothing, so one comparison serves both.
 
-`Difference` finds the topics whose delivery to a broker differs. This module intersects them with each client's
-*interests*: the topics that its settings name, or that its user may read.
+Some edits, such as removing a standby address, change nothing until a broker fails. So `VersionComparison` also applies
+each declared scenario and each tolerated failure to both versions.
 
-Compare the deliveries of two versions of a bridged topology, for all topics.
-
-Each version partitions a broker's topics into *classes* that all links treat alike. A `TopicSpread` lists where one
-class arrives, and under which rewrites. All topics in the intersection of an old and a new class change in the same
-way, so one example decides the whole intersection.
-
-Only the publishers that a change can affect are compared. Publishers with equivalent settings are *twins*, and share
-one comparison (see `momlint.answers.bridged.difference`).
-
-Finds the publishers and topics whose deliveries can differ between two versions of a bridged topology.
-
-A message behaves the same in both versions unless it can reach a changed filter, broker or subscription. Two publishers
-are *twins* if they have the same neighbours and the same settings for the affected topics. Exchanging their names then
-changes nothing, so one comparison serves both.
+`ClientDifference` intersects the changed deliveries with each client's *interests*: the topics that its settings name,
+or that its user may read.
 """
 
 from __future__ import annotations

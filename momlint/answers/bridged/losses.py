@@ -1,8 +1,4 @@
-"""Compares the meanings of two lists of rules, and finds the rule behind each difference.
-
-For example, ``[allow a.*]`` and ``[deny a.b, allow a.*]`` differ in the name ``a.b``, because of the new denial.
-
-Finds the routes that two versions of a bridged topology require, and that only the old one serves.
+"""Finds the routes that two versions of a bridged topology require, and that only the old one serves.
 
 It uses the two comparisons of ``diff``: `RouteStatuses` for the deliveries, and `VersionComparison` for the copies.
 """

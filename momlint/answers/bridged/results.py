@@ -1,18 +1,14 @@
-"""Decides single routes in one scenario with the checks of ``check``, for ``trace`` and ``why``.
+"""Gives the status of each route of a bridged topology in one scenario, with the checks of ``check``.
 
-A route that an entry of ``topics`` requires or forbids gets the result of that entry. Any other route is checked as a
-*probe*: a requirement of its own, for the name under which the traced message arrives.
-
-Compute which topics each client application reads and writes, for ``trace``, ``why`` and ``diff``.
-
-- A *name* is a topic filter, queue, exchange or group in the client's settings.
-- A `Constrained` is a set of topics: those that match all `inside` filters and no `outside` filter.
-
-Names the routes of one version in one scenario, so that ``diff`` and ``check --base`` can find them in another.
-
-Answers for the routes of requirements. `RouteResults` decides each status, with the checks of ``check``.
-
-A *group* is the index of a `RouteSet`, which holds the routes of a requirement to one subscriber.
+- `RequiredAnswers` and `ScenarioAnswers` answer for the routes of requirements. A *group* is the index of a `RouteSet`,
+  which holds the routes of a requirement to one subscriber.
+- `Replay` decides single routes, for ``trace`` and ``why``. A route that an entry of ``topics`` requires or forbids
+  gets the result of that entry. Any other is checked as a *probe*: a requirement of its own, for the name under which
+  the traced message arrives.
+- `RouteStatuses` names the routes of one version, so that ``diff`` and ``check --base`` can find them in another.
+- `ClientTopics` computes which topics each client application reads and writes. A *name* is a topic filter, queue,
+  exchange or group in its settings. A `Constrained` has the topics that match all `inside` filters and no `outside`
+  filter.
 """
 
 from __future__ import annotations

@@ -1,11 +1,9 @@
 """Defines `BridgedAnswers`, the bridged implementation of `momlint.answers.records.Answers`.
 
-Chooses example routes and messages for the commands to show. Violated routes come first.
+`Scenarios` names and lists the failures. The commands see a `Scenario` of `momlint.model.failures`. `applied` turns it
+into the analyser's own record, which also holds the topology that the failure leaves.
 
-Names and lists the scenarios of a bridged topology.
-
-The commands see a `Scenario` of `momlint.model.failures`. `applied` turns it into the analyser's own record, which
-also holds the topology that the failure leaves.
+`example_routes` chooses the routes and messages that a command shows. Violated routes come first.
 """
 
 from __future__ import annotations

@@ -1,10 +1,9 @@
-"""Computes what each queue on one route must hold during ``max_outage``, for ``why``.
+"""Answers which stores hold the messages of an entry of ``topics``, and what those stores must survive.
 
-Finds the deployed stores that hold the messages of an entry of ``topics``.
-
-Answers which topics, queues and streams the plan of a design has at each broker, under the names of its files.
-
-Finds the failures that a store must survive, if the entries of ``topics`` have their own ``tolerate``.
+- `stores_of_entries` finds the deployed topics, queues and streams.
+- `planned_stores` lists those of a design at each broker, under the names of its files.
+- `backlog_sums` computes what each queue on one route must hold during ``max_outage``, for ``why``.
+- `StoreLevels` finds the failures that a store must survive, if the entries have their own ``tolerate``.
 """
 
 from __future__ import annotations

@@ -1,21 +1,15 @@
-"""Suggests requirements for ``topics`` from the topics that known clients write and read.
+"""Suggests entries for ``topics`` from the links and clients of a bridged topology, for ``momlint init``.
 
-Only names with a known or inferred direction take part. A key is the topic filter that would name the
-requirement. The caller checks which suggestions hold.
+A *flow* is one such requirement, and its key is its topic filter.
 
-Finds requirements that a bridged topology meets today, as a starting point for ``topics``.
+`current_flows` finds the flows that hold today. The link filters suggest the keys, and following each key suggests its
+names on arrival. The delivery check then decides which publishers reach which subscribers, so every result holds,
+whichever address each link connects to. For a Kafka link that forwards ``orders*`` but excludes ``orders-test``, the
+key is the regular expression ``/(?!(?:orders-test)$)orders.*/``.
 
-A flow is one such requirement, and its key is its topic filter. The link filters suggest the keys, and following each
-key suggests its names on arrival. The delivery check then decides which publishers reach which subscribers, so every
-result holds, whichever address each link connects to.
-
-Infers whether a client reads or writes a name whose key and rights do not show it.
-
-The result is only likely. ``momlint init`` uses it and says so, but no check does.
-
-Builds regular expressions for the topics that a Kafka link forwards, so that a requirement can specify them.
-
-For example, a link that forwards ``orders*`` but excludes ``orders-test`` gives ``/(?!(?:orders-test)$)orders.*/``.
+`client_flows` suggests flows from the topics that known clients write and read, and the caller checks which of them
+hold. Only names with a known or inferred direction take part. An `inferred_direction` is only likely, so ``init`` says
+that it has used one, and no check does.
 """
 
 from __future__ import annotations

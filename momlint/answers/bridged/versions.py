@@ -1,10 +1,10 @@
-"""Describes sets of topics as filters in the topology's own syntax.
+"""Describes one version of a bridged topology by names and filters, so that it can be compared with another.
 
-A filter starts as one topic of the set. Wildcards then replace its levels for as long as it stays inside the set.
+`NamedNetwork` follows topic prefixes through the filters. The prefixes ignore loop prevention and wildcards, so they
+cover every topic that really travels, and often more.
 
-Describes one version of a bridged topology by names, and follows topic prefixes through its filters.
-
-The prefixes ignore loop prevention and wildcards, so they cover every topic that really travels, and often more.
+`FilterDescriber` writes a set of topics as filters in the topology's own syntax. A filter starts as one topic of the
+set. Wildcards then replace its levels for as long as it stays inside the set.
 """
 
 from __future__ import annotations

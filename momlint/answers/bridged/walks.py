@@ -1,23 +1,16 @@
-"""Measure the longest route of each requirement of a bridged topology that has a budget, in one scenario.
+"""Follows messages through a bridged topology for the commands: where they arrive, on which path, and how late.
 
 The searches are those of ``check``. A set of publishers is a bit set of broker indices, and a *target* is the position
 of a subscriber in its requirement after failover.
 
-Adds a broker's ``prefix`` to the topic of ``trace`` and ``why``, as ``check`` does for a declared publisher.
-
-Compute where every topic that is published at one broker arrives.
-
-The topics are divided into sets that all filters treat alike. A `TopicSpread` lists the deliveries of one set. A
-*rewrite* (`Rewritten`) says how links have renamed a topic: it removes `cut` leading tokens and prepends `add`.
-``trace`` prints these results, and ``diff`` compares them.
-
-Turns the search of one topic class into walks: to a subscriber, or to the broker where the message stops.
-
-Find the *footprint* of each topic pattern: the links and brokers that its messages reach.
-
-A diagram shows the footprints from every broker. A fleet has thousands of edge brokers, so this module avoids a search
-for each. A *leaf* here is one of `Leaves.spokes`. If two leaves pass the same topics to their hub, those topics go to
-the same brokers, except at the two leaves themselves. One search therefore serves all leaves of a hub.
+- `longest_routes` measures the longest route of each requirement that has a budget, in one scenario.
+- `spreads` divides the topics of one broker into sets that all filters treat alike, for ``trace`` and ``diff``. A
+  `TopicSpread` lists the deliveries of one set. `Rewritten` says how links have renamed a topic: it removes `cut`
+  leading tokens and prepends `add`.
+- `ClassWalks` turns the search of one topic class into walks: to a subscriber, or to where the message stops.
+- A `Footprint` has the links and brokers that the messages of one topic pattern reach, for a diagram. A fleet has
+  thousands of *leaves* (`Leaves.spokes`). If two pass the same topics to their hub, those topics go to the same
+  brokers, except at the two leaves themselves. One search therefore serves all leaves of a hub.
 """
 
 from __future__ import annotations

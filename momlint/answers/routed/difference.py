@@ -1,10 +1,9 @@
-"""Compare message delivery in two versions of a topology, under every failure that both support.
+"""Compares message delivery in two versions of a routed topology, under every failure that both support.
 
-This implements ``momlint diff`` for routed topologies, and tells ``momlint fix`` which routes an edit would break.
-Brokers and links are matched by name. The arrays of a `RouteTable` select the changed routes, and `RoutedAnswers` gives
-their paths. In a large topology, ``diff`` compares only some failures and subscribers, and relies on ``check``.
+This implements ``momlint diff``, and tells ``momlint fix`` which routes an edit would break. Brokers and links are
+matched by name. The arrays of a `RouteTable` select the changed routes, and `RoutedAnswers` gives their paths.
 
-Chooses the paths that ``diff`` lists for a large routed topology. ``check`` decides the others.
+In a large topology, ``diff`` lists only some failures and `compared_destinations`, and ``check`` decides the others.
 """
 
 from __future__ import annotations

@@ -1,14 +1,11 @@
-"""Define `RoutedAnswers`, the routed implementation of `momlint.answers.records.Answers`.
+"""Defines `RoutedAnswers`, the routed implementation of `momlint.answers.records.Answers`.
 
-Find out whether the routers copy a message for each subscriber of its topic.
-
-Find the tolerated failures that matter to a route or a budget, without listing them all.
-
-Name and list the scenarios of a routed topology.
-
-Count the routes of each topic with each status, from the arrays of `RouteOutcomes`. This follows no walk.
-
-A *need* is one route of one topic.
+- `Scenarios` names and lists the failures.
+- `changing_failures` and `worst_failures` find the tolerated failures that matter to a route or a budget, without
+  listing them all.
+- `sharing_of` finds out whether the routers copy a message for each subscriber of its topic.
+- `Tallies` counts the routes of each topic with each status. It reads the arrays of `RouteOutcomes`, and follows no
+  walk. A *need* is one route of one topic.
 """
 
 from __future__ import annotations

@@ -1,20 +1,14 @@
-"""Follow one message between two working brokers: on momlint's own next hops, over each uplink, and at each tie.
+"""Follows and measures the routes of a routed topology that a command asks about.
 
-This adds no search. The overlay gives the usual path, as in ``check``. `UplinkNetwork` and `Towards` give the others,
-as for MOM307, MOM308 and MOM604.
+`RouteTable` holds the next hops. Its overlay has only the requested scenarios, so its colours differ from the indices
+of the declared ones. A *pair* is a route that `Keys.pair` has packed.
 
-Hold the next hops for the routes and scenarios that a command asks about.
+`Walks` follows one message between two working brokers, and adds no search. The overlay gives the usual path, as in
+``check``. `UplinkNetwork` and `Towards` give those over each uplink and at each tie, as for MOM307, MOM308 and MOM604.
 
-The overlay has only those scenarios, so its colours differ from the indices of the declared ones. A *pair* is a route
-that `Keys.pair` has packed.
-
-Measure many routes at once, after any takeover, for the counts of the commands and for ``fix``.
-
-`RouteOutcomes` measures routes with `timings`, as the budget rules of ``check`` do. With ``uplinks: one``, a route that
-fails over some uplink takes the result of that one.
-
-A route is packed as ``source * n + dest``. Those brokers are the homes of its publishers and subscribers,
-which ``takeover`` may move to other brokers.
+`RouteOutcomes` measures many routes at once with `timings`, as the budget rules do. With ``uplinks: one``, a route that
+fails over some uplink takes the result of that one. It packs a route as ``source * n + dest``. Those brokers are the
+homes of its publishers and subscribers, which ``takeover`` may move to other brokers.
 """
 
 from __future__ import annotations

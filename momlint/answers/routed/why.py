@@ -1,17 +1,14 @@
-"""Answer `momlint why` with the verdict, the path and the relevant config lines, using one or both engines.
-
-Find the config lines that a delivery depends on, using unsatisfiable cores.
-
-Each line is an assumption in the formula "the message does not arrive". The solver variable ``r3`` stands for route 3,
-``k3`` for link 3, and ``b3`` for broker 3.
-
-Find the config lines that a delivery depends on, or a minimal fix, by following the message.
+"""Answers ``momlint why``: whether one message arrives in one colour, its path, and the lines that this depends on.
 
 A delivery depends on a line if some change to that line alone stops the message. A change redirects or removes a route,
 moves or removes a link, or alters a colour's failures. If static routes and computed next hops are mixed, the only link
-change considered is removal.
+change considered is removal. For a lost message, `smallest_fix` finds the fewest changes that deliver it.
 
-Define the query behind `momlint why`: whether one message arrives in one colour.
+`explain` uses one or both engines:
+
+- `dependencies_by_graph` follows the message.
+- `dependencies_by_smt` uses unsatisfiable cores. Each line is an assumption in the formula "the message does not
+  arrive". The solver variable ``r3`` stands for route 3, ``k3`` for link 3, and ``b3`` for broker 3.
 """
 
 from __future__ import annotations

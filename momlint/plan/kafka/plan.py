@@ -1,6 +1,10 @@
-"""Plans the ACLs of each Kafka cluster. Its servers and the operator are super users, and need none.
+"""Builds the plan of a Kafka design: the servers and settings of each cluster, MirrorMaker 2's flows, and the ACLs.
 
-For a flow from ``east`` to ``west`` with ``topics: ["orders.*"]``:
+Most shared settings of a cluster are the replicas of Kafka's internal topics, such as
+``offsets.topic.replication.factor``. These topics must survive the same failures as the required ones.
+
+The servers and the operator are super users, and need no ACL. For a flow from ``east`` to ``west`` with
+``topics: ["orders.*"]``:
 
 - ``link-east-to-west`` reads the prefix ``orders.`` at ``east``, and writes the prefix ``east.`` at ``west``. It is the
   only login that may use the flow's internal topics and its group.
@@ -8,15 +12,6 @@ For a flow from ``east`` to ``west`` with ``topics: ["orders.*"]``:
 
 An ACL has a name or a prefix, and a denial wins. A filter such as ``*.eu`` therefore gets every topic, with a denial of
 each planned topic that the flow does not carry.
-
-Builds the plan of a Kafka design.
-
-Plans the servers of each Kafka cluster, and the broker settings that they share.
-
-Most settings are the replicas of Kafka's internal topics, such as ``offsets.topic.replication.factor``. These topics
-must survive the same failures as the required ones (see `internal_topics`).
-
-Plans the flows of MirrorMaker 2, with their regular expressions.
 """
 
 from __future__ import annotations
@@ -80,6 +75,16 @@ _USUAL_REPLICAS: Final = 3
 _REFRESH_SECONDS: Final = 30
 #: It must not look like the key of a row, or the report would unfold a whole table to find that key.
 _EXPRESSIONS_OF_ROWS: Final = "<each flow's filters, with a dot as [.] and each star as .*>"
+
+
+def kafka_plan(design: Design) -> KafkaPlan:
+    """Return the clusters and the flows of a design. Raises `TooLarge`."""
+    uses, history = TopicUses(design), History(design.earlier)
+    declared = {cluster.name: cluster for cluster in design.topology.clusters}
+    clusters = []
+    for number, broker in enumerate(design.topology.brokers):
+        clusters.append(planned_cluster(design, number, declared.get(broker.id), uses.clusters[number], history))
+    return KafkaPlan(clusters, [*planned_flows(design, uses, clusters)])
 
 
 class Resource(NamedTuple):
@@ -247,16 +252,6 @@ def _without_included(resources: Iterable[Resource]) -> list[Resource]:
     distinct = [*dict.fromkeys(resources)]
     wide = [resource for resource in distinct if not _is_name(resource)]
     return [own for own in distinct if not any(other != own and other.includes(own) for other in wide)]
-
-
-def kafka_plan(design: Design) -> KafkaPlan:
-    """Return the clusters and the flows of a design. Raises `TooLarge`."""
-    uses, history = TopicUses(design), History(design.earlier)
-    declared = {cluster.name: cluster for cluster in design.topology.clusters}
-    clusters = []
-    for number, broker in enumerate(design.topology.brokers):
-        clusters.append(planned_cluster(design, number, declared.get(broker.id), uses.clusters[number], history))
-    return KafkaPlan(clusters, [*planned_flows(design, uses, clusters)])
 
 
 def planned_cluster(

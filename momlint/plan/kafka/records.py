@@ -1,12 +1,7 @@
-"""Looks up what earlier runs of ``render`` have given the clusters of a folder.
+"""Defines the parts of a `KafkaPlan`, and the `History` of what earlier runs of ``render`` have given its clusters.
 
-`momlint.deployments.plans.kafka` writes these items.
-
-Defines the parts of a Kafka plan.
-
-Finds the replicas of the topics that Kafka and MirrorMaker create for themselves.
-
-Such a topic must survive every failure that a required topic of its cluster survives.
+`InternalTopics` has the replicas of the topics that Kafka and MirrorMaker create for themselves. Such a topic must
+survive every failure that a required topic of its cluster survives.
 """
 
 from __future__ import annotations

@@ -1,9 +1,9 @@
-"""Finds the parts of a Kafka plan that ``render`` cannot write, such as an invalid topic name.
+"""Tells the user what a Kafka plan needs: the settings for ``You must set``, and the parts that ``render`` refuses.
 
-Lists the settings of a Kafka plan for ``You must set``, such as the replicas of a mirror.
+A setting is, for example, the replicas of a mirror. The list omits the defaults and what the design's keys state. It
+also omits the replicas of a cluster without members, because the design does not state its size.
 
-It omits the defaults and what the design's keys state. It also omits the replicas of a cluster without members, because
-the design does not state its size.
+A refusal is a part that no file can hold, such as an invalid topic name.
 """
 
 from __future__ import annotations
@@ -32,6 +32,21 @@ _GLOB: Final = re.compile(r"[A-Za-z0-9._*?-]+")
 _ALIAS: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,99}")
 _LIST_SERVERS: Final = "list its servers, each with the key `cluster`"
 _USE_NAME_SIGNS: Final = "use letters, digits, `.`, `_` and `-`"
+
+
+def kafka_settings(design: Design) -> Iterator[Setting]:
+    """Yield the settings of the clusters and the flows on the routes of a design. Raises `TooLarge`."""
+    if not (design.topology.clusters or any(topic.max_outage for topic in design.topology.topics)):
+        return  # No replicas and no retention depend on the routes, which are costly to follow.
+    plan = kafka_plan(design)
+    copied = _copied_retentions(plan.flows)
+    for cluster in plan.clusters:
+        if cluster.required:
+            yield from _of_brokers(cluster)
+            yield from _of_topics(cluster, copied[cluster.name])
+    flows = [flow for flow in plan.flows if flow.is_on_route]
+    yield from _of_flows(design, flows)
+    yield from _of_workers(flows)
 
 
 def cluster_refusals(design: Design, clusters: Sequence[PlannedCluster]) -> Iterator[Refusal]:
@@ -120,21 +135,6 @@ def flow_refusals(flow: PlannedFlow, earlier: PlannedFlow | None) -> Iterator[Re
             yield Refusal(each.place, "MirrorMaker splits a regular expression at each comma", advice)
         elif not (each.expression.isascii() and each.expression.isprintable()) or re.search(r" |\$\{", each.expression):
             yield Refusal(each.place, "no topic has a sign of this regular expression", _USE_NAME_SIGNS)
-
-
-def kafka_settings(design: Design) -> Iterator[Setting]:
-    """Yield the settings of the clusters and the flows on the routes of a design. Raises `TooLarge`."""
-    if not (design.topology.clusters or any(topic.max_outage for topic in design.topology.topics)):
-        return  # No replicas and no retention depend on the routes, which are costly to follow.
-    plan = kafka_plan(design)
-    copied = _copied_retentions(plan.flows)
-    for cluster in plan.clusters:
-        if cluster.required:
-            yield from _of_brokers(cluster)
-            yield from _of_topics(cluster, copied[cluster.name])
-    flows = [flow for flow in plan.flows if flow.is_on_route]
-    yield from _of_flows(design, flows)
-    yield from _of_workers(flows)
 
 
 def _copied_retentions(flows: Sequence[PlannedFlow]) -> dict[str, dict[str, Amount]]:

@@ -1,15 +1,13 @@
-"""Finds what the topics need that the plan does not create itself: those of wildcards, and those of MirrorMaker.
-
-Kafka and MirrorMaker apply their settings only to a new topic. After a change, the job must raise the existing ones.
-
-Finds the retention that each topic will have on the running brokers.
-
-A topic keeps a ``retention.ms`` until something replaces it. So a topic that has ever had one always gets one.
-
-Finds the topics that each cluster of a design needs, with their replicas and their retention.
+"""Finds the topics that each cluster of a design needs, with their replicas and their retention.
 
 A design states the replicas of a topic where it is published. Its routes also need the mirrors of that topic, and the
-topic itself wherever its producers go after a failover.
+topic itself wherever its producers go after a failover. `TopicUses` collects these.
+
+A topic keeps a ``retention.ms`` until something replaces it. So `planned_retentions` gives one to every topic that has
+ever had one.
+
+The plan does not create the topics of wildcards or of MirrorMaker. Kafka and MirrorMaker apply their settings only to a
+new topic, so after a change the job must raise the `existing_topics`.
 """
 
 from __future__ import annotations

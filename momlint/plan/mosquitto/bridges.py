@@ -1,21 +1,12 @@
-"""Gives the bridges their names, logins and sessions.
-
-Chooses the client ids of the bridges, so that each continues the sessions of an earlier run.
-
-A link keeps its sessions if it gets another id, a second direction, another dialling end or another receiver. Each
-earlier session goes to the bridge that resembles it most. An unchanged design therefore keeps every id.
-
-Finds the lines that each login needs in the access list of a Mosquitto broker.
-
-The bridge ``topic pos/# out 1 "" shop/`` may write ``shop/pos/#`` at the brokers that it dials, and may read nothing.
-A broker applies no access list to its own bridges.
-
-Groups the links of a Mosquitto design into bridges, and chooses the broker that opens each.
-
-Converts the filters of a bridge's links to its ``topic`` lines, and to the topics that an access list must deny.
+"""Groups the links of a Mosquitto design into bridges, each with its ``topic`` lines, login and client ids.
 
 A bridge belongs to its *local* broker, and dials a *remote* one. Mosquitto applies no access list to its own bridges,
 so only the remote broker can block a topic. It knows the topic by its remote name, and blocks it in both directions.
+The bridge ``topic pos/# out 1 "" shop/`` may write ``shop/pos/#`` at the brokers that it dials, and may read nothing.
+
+`client_ids` lets each bridge continue the sessions of an earlier run. A link keeps them if it gets another id, a second
+direction, another dialling end or another receiver. Each earlier session goes to the bridge that resembles it most, so
+an unchanged design keeps every id.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
 """Plans the files of each Mosquitto broker: its bridges, its access list, its persistence and its queue limit.
 
-Finds the ``max_queued_messages`` of each Mosquitto broker, which limits every session there.
-
-Lists the settings of a Mosquitto plan for ``You must set``: QoS, sessions, persistence and access lists.
+The queue limit is ``max_queued_messages``, which limits every session at that broker. `session_settings` and
+`filter_needs` list the parts of the plan for ``You must set``: QoS, sessions, persistence and access lists.
 """
 
 from __future__ import annotations

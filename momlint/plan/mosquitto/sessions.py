@@ -1,25 +1,21 @@
-"""Finds the messages that may wait in the sessions of an earlier plan, and those that a new plan would strand.
-
-In ``shop -> hub -> office``, a message may wait at ``shop`` under its own name, or at ``hub`` under a prefix. The new
-plan must keep that session, and its lines must lead from there to the same subscribers. The search follows the new
-design's ``durable`` entries, so it ignores a route that the design has dropped.
-
-Plans the two steps in which the brokers of release 0.11 get their access lists.
-
-Their saved sessions have no login. Under an access list, such a session receives nothing until its client has
-reconnected. Only ``pattern`` lines apply to it, so the first step has one for each ``durable`` filter. They also let
-every link read those topics, so the second step removes them.
-
-Defines what the list of a folder records about Mosquitto's brokers: their sessions and their storage.
+"""Finds the sessions in which a Mosquitto design keeps messages, and the messages that a new plan would strand.
 
 A bridge has a *local* session at its own broker, which queues the messages of its ``out`` lines. It has a *remote* one
 at each broker that it dials, for its ``in`` lines. Both kinds are only a client id at the sender, with a queue and
 subscriptions. One can therefore continue as the other, if a link changes its dialling end.
 
-Finds the links and brokers of a Mosquitto design that must keep messages.
+`sessions_of` finds the links that must keep messages. In ``meter -> shop -> hub``, only the second link may be
+``durable``. The first still needs QoS 1, because ``shop`` queues no message that arrives with QoS 0. That link *feeds*
+the durable one.
 
-In ``meter -> shop -> hub``, only the second link may be ``durable``. The first still needs QoS 1, because ``shop``
-queues no message that arrives with QoS 0. That link *feeds* the durable one.
+`Backlogs` compares with the `recorded_sessions` of an earlier plan. In ``shop -> hub -> office``, a message may wait at
+``shop`` under its own name, or at ``hub`` under a prefix. The new plan must keep that session, and its lines must lead
+from there to the same subscribers. The search follows the new design's ``durable`` entries, so it ignores a route that
+the design has dropped.
+
+`old_sessions` plans the two steps in which the brokers of release 0.11 get their access lists. Their saved sessions
+have no login, and so receive nothing until their client has reconnected. Only ``pattern`` lines apply to them, so the
+first step has one for each ``durable`` filter. Those let every link read the topics, so the second step removes them.
 """
 
 from __future__ import annotations

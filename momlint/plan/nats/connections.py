@@ -1,29 +1,17 @@
-"""Reads the streams and domains that a folder's servers may already have, and keeps their names.
+"""Joins the links of a NATS design into leaf connections, each with the end that dials and its lists of subjects.
 
-A new stream is named after its subject, as in ``ORDERS_EU_hub``. If that subject grows to ``orders.>``, the stream
-keeps this name, and with it its messages and consumers. A source finds its stream through the name of a domain, and
-would copy everything again through another one.
+A link with ``kind: leaf`` says which end dials. One without ``kind`` does not, and a leaf node that dials two hubs
+passes nothing between them. So each tree of such links gets a root, and every other broker dials towards it.
 
-Gives each JetStream stream the limits that its links state, and that the subscribers who read it need.
-
-The ``backlog`` of a link belongs to each stream that is read across it, which may be a source. A stream that is read
-across several links gets the highest of their values.
-
-Finds the subjects of JetStream that each leaf connection with an allow list must pass.
-
-Allowing ``$JS.>`` and ``_INBOX.>`` would work, but any subscriber to ``>`` would then get the deliveries of the hub's
-other consumers. So each source and each remote client gets only its own subjects, on the links of its own path:
+`Permissions` finds the subjects of JetStream that a connection with an allow list must pass. Allowing ``$JS.>`` and
+``_INBOX.>`` would work, but any subscriber to ``>`` would then get the deliveries of the hub's other consumers. So each
+source and each remote client gets only its own subjects, on the links of its own path:
 
 | | Towards the stream | Towards the reader |
 |---|---|---|
 | A source | The creation of a consumer with its filter, and flow control | Its deliveries, and ``$JSC.R.>`` |
 | A subscriber | That creation, the consumer's state, requests for messages, and acks | Its inbox |
 | A publisher | | Its inbox |
-
-Joins the links of a NATS design into leaf connections, each with the end that dials and its lists of subjects.
-
-A link with ``kind: leaf`` says which end dials. One without ``kind`` does not, and a leaf node that dials two hubs
-passes nothing between them. So each tree of such links gets a root, and every other broker dials towards it.
 """
 
 from __future__ import annotations

@@ -1,17 +1,13 @@
-"""Finds the subjects to which the applications of a cluster must not publish, so that the planned streams stay.
+"""Holds the plan of one NATS design, and says what the user must set or change.
 
-A denial always wins in NATS, and a wildcard matches only a whole token. So each planned stream needs its own entries,
-and the applications keep every right on streams of their own.
-
-Finds the stored routes of a NATS design that no plan can serve. They get MOM816 and no proof.
-
-For example, a consumer of ``sales.>`` would carry ``sales.secret`` across a link that denies it.
-
-Finds the keys of a NATS design that no file of nats-server can have, and the connections that the files omit.
-
-Lists the parts of a NATS plan that the keys of the design do not state, for ``You must set``.
-
-Holds the plan of one NATS design. Each part is built when it is first read.
+- `NatsPlan` builds each part on first use.
+- `nats_settings` lists the parts that the keys of the design do not state, for ``You must set``.
+- `nats_refusals` finds the keys that no file of nats-server can have.
+- `conflicts_of` finds the stored routes that no plan can serve, which get MOM816 and no proof. For example, a consumer
+  of ``sales.>`` would carry ``sales.secret`` across a link that denies it.
+- `application_denials` keeps the applications from changing the planned streams. A denial always wins in NATS, and a
+  wildcard matches only a whole token. So each planned stream needs its own entries, and the applications keep every
+  right on streams of their own.
 """
 
 from __future__ import annotations
@@ -65,6 +61,132 @@ _FURTHER_REMOTE_REQUESTS: Final = ("CREATE", "RESTORE", "SNAPSHOT", "PEER", "LEA
 #: The first release in which a stream can copy another with several filters.
 _OLDEST_RELEASE: Final = (2, 10)
 _RELEASE: Final = re.compile(r"([0-9]+)\.([0-9]+)(\.[0-9]+)?")
+
+
+class Cluster(NamedTuple):
+    """Servers with routes to each other, or a single server. A design that writes its routes has several `brokers`."""
+
+    name: str
+    brokers: tuple[int, ...]
+    servers: tuple[Server, ...]
+
+
+class Supercluster(NamedTuple):
+    """Clusters with gateways to each other, or a single cluster. They share one JetStream meta group."""
+
+    clusters: tuple[Cluster, ...]
+    has_jetstream: bool
+    #: Its JetStream domain. Without a leaf connection, it needs none.
+    domain: str
+    has_leaf_connection: bool
+
+    @property
+    def has_racks(self) -> bool:
+        """Return whether it places replicas by rack. Any server may lead the meta group, so all need the setting."""
+        servers = (server for cluster in self.clusters for server in cluster.servers)
+        return self.has_jetstream and any(server.entry and server.entry.rack for server in servers)
+
+    @property
+    def needs_system_account(self) -> bool:
+        """Return whether it has gateways and leaf connections. Such a server starts only with a system account."""
+        return self.has_leaf_connection and len(self.clusters) > 1
+
+
+class NatsPlan:
+    """What must exist for a design. Brokers are numbers in `names`. Its parts raise `TooLarge`."""
+
+    def __init__(self, design: Design, layout: StreamLayout | None = None) -> None:
+        self.design = design
+        self.names = design.net.names
+        self.earlier = EarlierPlan(design.earlier)
+        self.layout = layout or StreamLayout(design.finder, design.routes, self.earlier.stream_names)
+        self._routes = self.layout.normal
+
+    @cached_property
+    def connections(self) -> list[Connection]:
+        """Return the leaf connections."""
+        return connections_of(self.design.topology, self._routes.superclusters)
+
+    @cached_property
+    def denials(self) -> dict[Connection, list[str]]:
+        """Return the subjects that each connection must deny, because it lies between two of their origins."""
+        of_link = {number: connection for connection in self.connections for number in connection.links}
+        denials: dict[Connection, dict[str, None]] = {}
+        for subject, number in self.layout.denials:
+            denials.setdefault(of_link[number], {})[subject] = None
+        return {connection: [*subjects] for connection, subjects in denials.items()}
+
+    @cached_property
+    def domains(self) -> list[str]:
+        """Return the domain of each broker. It is that of its whole supercluster."""
+        members = self._routes.members
+        brokers = [[self.names[broker] for broker in own] for own in members.values()]
+        names = dict(zip(members, self.earlier.domain_names(brokers), strict=True))
+        return [names[number] for number in self._routes.superclusters]
+
+    @cached_property
+    def permissions(self) -> Permissions:
+        """Return what JetStream needs of the connections that have allow lists."""
+        return Permissions(self.layout, self.connections, self.domains)
+
+    @cached_property
+    def limits(self) -> dict[Stream, Limits]:
+        """Return the limits of the streams that have or need any."""
+        return stream_limits(self.layout, self.design.finder)
+
+    def system_account_of(self, supercluster: Supercluster) -> str:
+        """Return the name of a system account. With another, a cluster forgets its streams, and then deletes them."""
+        return str(self.earlier.domains.get(supercluster.domain, {}).get("system_account", SYSTEM_ACCOUNT_NAME))
+
+    def is_remote(self, stream: Stream, reader: int) -> bool:
+        """Return whether a broker reaches a stream only across a leaf connection."""
+        return self.domains[stream.broker] != self.domains[reader]
+
+    def placement_of(self, stream: Stream) -> str | None:
+        """Return the ``placement.cluster`` of a stream, if its supercluster has several clusters."""
+        has_others = len(self._routes.members[self._routes.superclusters[stream.broker]]) > 1
+        return self.cluster_of[stream.broker].name if has_others else None
+
+    @cached_property
+    def cluster_of(self) -> dict[int, Cluster]:
+        """Return the cluster of each broker."""
+        numbers = self._routes.working.components(lambda hop: hop.mesh == "route")
+        members: dict[int, list[int]] = {}
+        for broker in range(len(self.design.topology.brokers)):
+            members.setdefault(numbers[broker], []).append(broker)
+        taken = set(self.names)
+        clusters = {}
+        for brokers in members.values():
+            name = self.names[brokers[0]]
+            # The servers `hub-eu-1` and `hub-eu-2` form the cluster `hub-eu`.
+            stem = re.sub(r"[-_.][^-_.]*$|[0-9]+$", "", name)
+            if len(brokers) > 1 and stem and stem not in taken:
+                name = stem
+                taken.add(name)
+            servers = tuple(server for broker in brokers for server in servers_of(self.design, broker))
+            clusters.update(dict.fromkeys(brokers, Cluster(name, tuple(brokers), servers)))
+        return clusters
+
+    @cached_property
+    def superclusters(self) -> list[Supercluster]:
+        """Return the superclusters, in the order of the file."""
+        numbers = self._routes.superclusters
+        with_streams = {numbers[stream.broker] for stream in self.layout.streams}
+        with_streams.update(numbers[each] for each in self.cluster_of if self.earlier.has_jetstream(self.names[each]))
+        with_leaves = {numbers[end] for connection in self.connections for end in (connection.leaf, *connection.hubs)}
+        members: dict[int, list[Cluster]] = {}
+        for broker, cluster in self.cluster_of.items():
+            if broker == cluster.brokers[0]:
+                members.setdefault(numbers[broker], []).append(cluster)
+        return [
+            Supercluster(
+                clusters=tuple(clusters),
+                has_jetstream=number in with_streams,
+                domain=self.domains[clusters[0].brokers[0]],
+                has_leaf_connection=number in with_leaves,
+            )
+            for number, clusters in members.items()
+        ]
 
 
 def application_denials(supercluster: Supercluster, streams: Sequence[Stream]) -> Iterator[Grant]:
@@ -393,132 +515,6 @@ def _of_subscriber(plan: NatsPlan, where: SettingScope, readings: Sequence[Readi
             yield from _for_stream(facts.CONSUMER_FILTER, stream, streams).needed(where, reading.filter)
 
 
-class Cluster(NamedTuple):
-    """Servers with routes to each other, or a single server. A design that writes its routes has several `brokers`."""
-
-    name: str
-    brokers: tuple[int, ...]
-    servers: tuple[Server, ...]
-
-
-class Supercluster(NamedTuple):
-    """Clusters with gateways to each other, or a single cluster. They share one JetStream meta group."""
-
-    clusters: tuple[Cluster, ...]
-    has_jetstream: bool
-    #: Its JetStream domain. Without a leaf connection, it needs none.
-    domain: str
-    has_leaf_connection: bool
-
-    @property
-    def has_racks(self) -> bool:
-        """Return whether it places replicas by rack. Any server may lead the meta group, so all need the setting."""
-        servers = (server for cluster in self.clusters for server in cluster.servers)
-        return self.has_jetstream and any(server.entry and server.entry.rack for server in servers)
-
-    @property
-    def needs_system_account(self) -> bool:
-        """Return whether it has gateways and leaf connections. Such a server starts only with a system account."""
-        return self.has_leaf_connection and len(self.clusters) > 1
-
-
 def rack_tag(server: Server) -> str:
     """Return the tag of a server in a supercluster with racks. One without a tag would get no replica."""
     return f"rack:{(server.entry and server.entry.rack) or server.name}"
-
-
-class NatsPlan:
-    """What must exist for a design. Brokers are numbers in `names`. Its parts raise `TooLarge`."""
-
-    def __init__(self, design: Design, layout: StreamLayout | None = None) -> None:
-        self.design = design
-        self.names = design.net.names
-        self.earlier = EarlierPlan(design.earlier)
-        self.layout = layout or StreamLayout(design.finder, design.routes, self.earlier.stream_names)
-        self._routes = self.layout.normal
-
-    @cached_property
-    def connections(self) -> list[Connection]:
-        """Return the leaf connections."""
-        return connections_of(self.design.topology, self._routes.superclusters)
-
-    @cached_property
-    def denials(self) -> dict[Connection, list[str]]:
-        """Return the subjects that each connection must deny, because it lies between two of their origins."""
-        of_link = {number: connection for connection in self.connections for number in connection.links}
-        denials: dict[Connection, dict[str, None]] = {}
-        for subject, number in self.layout.denials:
-            denials.setdefault(of_link[number], {})[subject] = None
-        return {connection: [*subjects] for connection, subjects in denials.items()}
-
-    @cached_property
-    def domains(self) -> list[str]:
-        """Return the domain of each broker. It is that of its whole supercluster."""
-        members = self._routes.members
-        brokers = [[self.names[broker] for broker in own] for own in members.values()]
-        names = dict(zip(members, self.earlier.domain_names(brokers), strict=True))
-        return [names[number] for number in self._routes.superclusters]
-
-    @cached_property
-    def permissions(self) -> Permissions:
-        """Return what JetStream needs of the connections that have allow lists."""
-        return Permissions(self.layout, self.connections, self.domains)
-
-    @cached_property
-    def limits(self) -> dict[Stream, Limits]:
-        """Return the limits of the streams that have or need any."""
-        return stream_limits(self.layout, self.design.finder)
-
-    def system_account_of(self, supercluster: Supercluster) -> str:
-        """Return the name of a system account. With another, a cluster forgets its streams, and then deletes them."""
-        return str(self.earlier.domains.get(supercluster.domain, {}).get("system_account", SYSTEM_ACCOUNT_NAME))
-
-    def is_remote(self, stream: Stream, reader: int) -> bool:
-        """Return whether a broker reaches a stream only across a leaf connection."""
-        return self.domains[stream.broker] != self.domains[reader]
-
-    def placement_of(self, stream: Stream) -> str | None:
-        """Return the ``placement.cluster`` of a stream, if its supercluster has several clusters."""
-        has_others = len(self._routes.members[self._routes.superclusters[stream.broker]]) > 1
-        return self.cluster_of[stream.broker].name if has_others else None
-
-    @cached_property
-    def cluster_of(self) -> dict[int, Cluster]:
-        """Return the cluster of each broker."""
-        numbers = self._routes.working.components(lambda hop: hop.mesh == "route")
-        members: dict[int, list[int]] = {}
-        for broker in range(len(self.design.topology.brokers)):
-            members.setdefault(numbers[broker], []).append(broker)
-        taken = set(self.names)
-        clusters = {}
-        for brokers in members.values():
-            name = self.names[brokers[0]]
-            # The servers `hub-eu-1` and `hub-eu-2` form the cluster `hub-eu`.
-            stem = re.sub(r"[-_.][^-_.]*$|[0-9]+$", "", name)
-            if len(brokers) > 1 and stem and stem not in taken:
-                name = stem
-                taken.add(name)
-            servers = tuple(server for broker in brokers for server in servers_of(self.design, broker))
-            clusters.update(dict.fromkeys(brokers, Cluster(name, tuple(brokers), servers)))
-        return clusters
-
-    @cached_property
-    def superclusters(self) -> list[Supercluster]:
-        """Return the superclusters, in the order of the file."""
-        numbers = self._routes.superclusters
-        with_streams = {numbers[stream.broker] for stream in self.layout.streams}
-        with_streams.update(numbers[each] for each in self.cluster_of if self.earlier.has_jetstream(self.names[each]))
-        with_leaves = {numbers[end] for connection in self.connections for end in (connection.leaf, *connection.hubs)}
-        members: dict[int, list[Cluster]] = {}
-        for broker, cluster in self.cluster_of.items():
-            if broker == cluster.brokers[0]:
-                members.setdefault(numbers[broker], []).append(cluster)
-        return [
-            Supercluster(
-                clusters=tuple(clusters),
-                has_jetstream=number in with_streams,
-                domain=self.domains[clusters[0].brokers[0]],
-                has_leaf_connection=number in with_leaves,
-            )
-            for number, clusters in members.items()
-        ]

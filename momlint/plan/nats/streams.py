@@ -1,3 +1,13 @@
+"""Gives each JetStream stream of a plan its limits, and keeps the names of the streams and domains of an earlier run.
+
+A stream gets the limits that its links state, and that its subscribers need. The ``backlog`` of a link belongs to each
+stream that is read across it, which may be a source. A stream that is read across several links gets the highest value.
+
+A new stream is named after its subject, as in ``ORDERS_EU_hub``. If that subject grows to ``orders.>``, `EarlierPlan`
+keeps this name, and with it the messages and consumers. A source finds its stream through the name of a domain, and
+would copy everything again through another one.
+"""
+
 from __future__ import annotations
 
 import math

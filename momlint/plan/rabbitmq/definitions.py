@@ -1,6 +1,4 @@
-"""Names and declares each RabbitMQ broker's exchanges, queues, bindings, policies, upstreams and shovels.
-
-Plans the users of a RabbitMQ broker, and their permissions.
+"""Names and declares each RabbitMQ broker's exchanges, queues, bindings, policies, upstreams, shovels and permissions.
 
 A permission is a regular expression for the names of exchanges and queues alike. A link gets a list of the names that
 it needs. Applications get every name except a list, so that they can have their own queues and exchanges:

@@ -1,13 +1,12 @@
-"""Finds the queues of the subscribers, and the replicas of the queues in which messages wait for a link.
+"""Plans each direction of a link as a federation link or a shovel, with its bindings and queues.
 
-Finds the queues of links in which the messages of a ``durable`` route can wait, and those that a change strands.
+`feeds_of` turns the ``topics`` of a link into bindings. The first matching filter applies, whereas an exchange uses
+every matching binding. So ``[{filter: "sales.test.#", deny: true}, "sales.#"]`` becomes the key ``#`` of the exchange
+``sales``, with ``test.#`` as an exception.
 
-Plans each direction of a link as a federation link or a shovel.
-
-Turns the ``topics`` of a link into the bindings that select its messages.
-
-The first matching filter applies, whereas an exchange uses every matching binding. So ``[{filter: "sales.test.#",
-deny: true}, "sales.#"]`` becomes the key ``#`` of the exchange ``sales``, with ``test.#`` as an exception.
+`Queues` finds the queues of the subscribers, and the replicas of those in which messages wait for a link. `Passages`
+finds the queues in which the messages of a ``durable`` route can wait, and `stranding_hops` those that a change
+strands.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
-"""Looks up the RabbitMQ objects in the record of a folder, so that each queue keeps its name and its messages.
+"""Defines the objects of one RabbitMQ broker. Their keys are those of a definitions file.
 
-The name of an item is a path that starts with its broker, such as ``shop/to-hub`` for a queue.
-
-Defines the objects of one RabbitMQ broker. Their keys are those of a definitions file.
+`earlier_brokers` looks up the objects in the record of a folder, so that each queue keeps its name and its messages.
+The name of an item there is a path that starts with its broker, such as ``shop/to-hub`` for a queue.
 """
 
 from __future__ import annotations

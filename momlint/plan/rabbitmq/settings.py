@@ -1,6 +1,6 @@
-"""Finds the keys of a RabbitMQ design that its files cannot hold.
+"""Tells the user what a RabbitMQ plan needs: the settings for ``You must set``, and the keys that no file can hold.
 
-Lists the settings of a RabbitMQ plan for ``You must set``, such as plugins, quorum queues and URIs.
+The settings are, for example, plugins, quorum queues and URIs.
 """
 
 from __future__ import annotations

@@ -1,22 +1,18 @@
-"""Build the array that finds a broker's route by destination and colour in constant time.
+"""Computes the next hops for every failure that a topology must tolerate, and shortens their tables. Start with `plan`.
 
-Compute the next hops for every failure that a topology must tolerate.
-
-Shorten planned recovery tables with default and wildcard routes. The short tables expand to the same next hops.
-
-The patterns are prefixes of broker names, so they form a tree: ``*`` contains ``store-*``, which contains ``store-n*``.
-In each colour, a pattern takes the next hop that most of its destinations use. Narrower patterns and exact routes then
-correct the rest. For example, ``hq`` reaches each northern store through ``north``, unless that store's own link has
-failed::
+`short_tables` adds default and wildcard routes, which expand to the same next hops. The patterns are prefixes of broker
+names, so they form a tree: ``*`` contains ``store-*``, which contains ``store-n*``. In each colour, a pattern takes the
+next hop that most of its destinations use. Narrower patterns and exact routes then correct the rest. For example,
+``hq`` reaches each northern store through ``north``, unless that store's own link has failed::
 
     - {to: "store-n*", via: north, except: []}
     - {to: store-n1, via: standby, scenarios: [store-n1--north]}
 
-A leaf may already have default routes (see `defaults`). It keeps them unless narrower patterns are shorter.
+A leaf may already have default routes (see `momlint.model.recovery.defaults`). It keeps them unless narrower patterns
+are shorter. Sets of colours are integers with one bit for each colour.
 
-Sets of colours are integers with one bit for each colour.
-
-Measure the size of recovery tables with and without condensing.
+`look_up` builds the array that finds a broker's route by destination and colour in constant time. `sizes` measures the
+tables with and without condensing.
 """
 
 from __future__ import annotations

@@ -1,12 +1,9 @@
-"""Format the tables that ``momlint plan --show`` prints.
-
-A broker's *super routing table* merges its tables for all colours: each row lists the
-colours in which it applies.
-
-Write recovery tables and colours (failure scenarios) as YAML, CSV or Parquet. The output is deterministic.
+"""Writes recovery tables and colours (failure scenarios) as YAML, CSV, Parquet or text. The output is deterministic.
 
 A row names either the colours in which it applies or, under ``except``, those in which it does not. An argument named
 ``by_exception`` allows the second form.
+
+`show` formats the text of ``momlint plan --show``. A broker's *super routing table* merges its tables for all colours.
 """
 
 from __future__ import annotations

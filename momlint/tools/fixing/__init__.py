@@ -1,9 +1,8 @@
 """Finds the smallest edits that fix a deployment or topology, verifies them, and applies them as text patches.
 
-Start with `momlint.tools.fixing.fixer`, which runs the steps of ``momlint fix``. `momlint.tools.fixing.bridged` and
-`momlint.tools.fixing.routed` search for the edits, `momlint.tools.fixing.trials` accepts or rejects them, and
-`momlint.tools.fixing.writers` edits the files. Before them, `momlint.tools.fixing.values` corrects hosts, ports and the
-names of settings in Compose and Kubernetes deployments.
+Start with `fixer`, which runs the steps of ``momlint fix``. `bridged` and `routed` search for the edits, `trials`
+accepts or rejects them, and `writers` edits the files. Before them, `values` corrects hosts, ports and the names of
+settings in Compose and Kubernetes deployments. `renaming` serves the editors.
 
 For routing tables, `fix` first declares missing scenarios. z3 then finds the fewest rows to change for each
 destination, preferring the next hops that `plan` would choose. Without a solver, `fix` would have to try every set of

@@ -1,11 +1,10 @@
-"""Finds the only name that a misspelt host, queue, topic or broker can mean.
+"""Finds a wrong host, port or name in a deployment, and the values that could replace it.
 
-Finds the characters of a host, a port or a setting's name in a file.
+`dialled_addresses` lists what the clients, links and servers dial. The ``misspelt_`` functions find the only name that
+a misspelt host, queue, topic or broker can mean.
 
-A finding locates a whole value, and a port may have a setting of its own. So these functions return the nearest
-occurrences, and the caller keeps the one whose edit has the intended effect.
-
-Lists the addresses that the clients, links and servers of a deployment dial, and what could replace a wrong one.
+`EditableText` finds the characters to replace. A finding locates a whole value, and a port may have a setting of its
+own. So it returns the nearest occurrences, and the caller keeps the one whose edit has the intended effect.
 """
 
 from __future__ import annotations

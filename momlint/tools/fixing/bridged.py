@@ -1,13 +1,24 @@
-"""Fix bridged topologies with the fewest edits that lose no delivery.
+"""Fixes bridged topologies with the fewest edits that lose no delivery. Start with `BridgedFixer`.
 
 Each pass takes three steps, and the passes repeat until nothing changes:
 
-1. `momlint.tools.fixing.bridged` applies the repairs that loop and duplicate findings carry.
-2. `momlint.tools.fixing.corrections` corrects the typos and wrong directions behind undelivered messages. In a
-   topology file, `momlint.tools.fixing.corrections` has already done that.
-3. `momlint.tools.fixing.candidates` searches for the smallest set of the other candidate edits.
+1. `apply_repairs` applies the repairs that loop and duplicate findings carry.
+2. `corrections` corrects the typos and wrong directions behind undelivered messages. In a topology file,
+   `fix_root_causes` has already done that.
+3. `candidates` searches for the smallest set of the other candidate edits.
 
-A *state* is a `Snapshot`: one version of the files, with its findings. Nothing is written to disk here.
+A *state* is a `Snapshot`: one version of the files, with its findings. Each edit is written in memory and read again.
+Equal edits to all matches of a shared entry of ``links`` become one edit to that entry.
+
+A fix of a loop or a duplicate obeys these rules:
+
+- Every message, also from an external broker, still reaches the same brokers under the same name. If you declare
+  publications or subscriptions, only that traffic must remain, unless links differ in their guarantees or forward
+  queues, or the input is incomplete.
+- A fix removes nothing from a link with a standby address.
+- A fix moves no traffic from a sound link to one that may not deliver, such as a bridge with a wrong port.
+- A fix neither edits nor relies on a link that momlint cannot fully evaluate. An unsupported setting protects its
+  bridge in Mosquitto, and all links of the file in other products. With hop limits, any unread input prevents a fix.
 
 A fix keeps each link's TLS. It also keeps QoS and persistent sessions in MQTT, the retain flag and automatic start in
 Mosquitto and VerneMQ, RabbitMQ's ``ack-mode`` and policy pattern, and ActiveMQ's queue forwarding. It never removes:
@@ -15,23 +26,6 @@ Mosquitto and VerneMQ, RabbitMQ's ``ack-mode`` and policy pattern, and ActiveMQ'
 - an MQTT bridge whose overlapping filters differ in QoS, or in EMQX and NanoMQ a direction with several QoS levels;
 - a shovel that consumes a queue, an ActiveMQ connector that lists queues, or an Artemis core bridge;
 - a NATS route or gateway, or a MirrorMaker flow that synchronises group offsets.
-
-Apply the repairs that the help lines of loop and duplicate findings describe.
-
-Write edits to a bridged topology, read the result again, and reject it if it is unsafe.
-
-A fix of a loop or a duplicate obeys these rules:
-
-- Every message, also from an external broker, still reaches the same brokers under the same name. If you declare
-  publications or subscriptions, only that traffic must remain, unless links differ in their guarantees or forward
-  queues, or the input is incomplete.
-- A fix removes nothing from a link with a standby address, and keeps guarantees such as QoS, TLS and persistent
-  sessions.
-- A fix moves no traffic from a sound link to one that may not deliver, such as a bridge with a wrong port.
-- A fix neither edits nor relies on a link that momlint cannot fully evaluate. An unsupported setting protects its
-  bridge in Mosquitto, and all links of the file in other products. With hop limits, any unread input prevents a fix.
-
-Turns equal edits to all matches of a shared entry of ``links`` into one edit to that entry.
 """
 
 from __future__ import annotations

@@ -1,14 +1,10 @@
-"""Search for the smallest set of candidate edits that fixes the most findings.
+"""Proposes candidate edits for a bridged topology, and searches for the smallest set that fixes the most findings.
 
-The search adds one candidate at a time while the result improves, and falls back to pairs. It then tries every smaller
+`candidates` lists first the change that a finding's help recommends. A finding that carries a repair gets none.
+Candidates are unverified: `momlint.tools.fixing.bridged` checks that they add no finding and lose no delivery.
+
+`FixSearch` adds one candidate at a time while the result improves, and falls back to pairs. It then tries every smaller
 set until the trial limit. A candidate that fixes no finding is kept provisionally if it reduces loops or duplicates.
-
-Propose candidate fixes for the findings of a bridged topology.
-
-Findings that carry a repair get no candidates; see `momlint.tools.fixing.bridged`.
-
-The change that a finding's help recommends comes first. Candidates are unverified: `momlint.tools.fixing.bridged`
-checks that they add no finding and lose no delivery.
 """
 
 from __future__ import annotations

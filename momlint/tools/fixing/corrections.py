@@ -1,12 +1,9 @@
-"""Remove duplicate links and unused suppression comments.
+"""Makes the edits that ``check`` has already advised, or says why only the author can.
 
-Apply the correction that an undelivered message (MOM803) leads to, if it is unique and safe.
-
-`momlint.checking.advice.corrections` finds the *corrections*: small edits, such as a respelt word or a reversed direction, after
-which the message arrives. This module refuses one that is ambiguous, edits a requirement or a grant, or stops other
-messages.
-
-Make the edit that ``check`` advises for the root cause of some findings, or say why only the author can.
+- `fix_root_causes` makes the edit for the root cause of some findings.
+- `apply_corrections` makes the small edit after which an undelivered message (MOM803) arrives, such as a respelt word
+  or a reversed direction. It refuses one that is ambiguous, edits a requirement or a grant, or stops other messages.
+- `clean_up` removes duplicate links and unused suppression comments.
 """
 
 from __future__ import annotations

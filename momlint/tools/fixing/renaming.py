@@ -1,10 +1,8 @@
-"""Rename a broker or topic everywhere and preserve all other text.
+"""Renames a broker or topic everywhere and preserves all other text, for the language server and the studio.
 
-The changed files are parsed again to verify that only the name has changed.
-
-Find the broker and topic names in topology files: in keys, values, link names and formulas.
-
-Key paths list where names can occur. A test compares them with the resolver's look-ups.
+`uses` finds the names in keys, values, link names and formulas. Key paths list where names can occur, and a test
+compares them with the resolver's look-ups. `rename` parses the changed files again, to verify that only the name has
+changed.
 """
 
 from __future__ import annotations

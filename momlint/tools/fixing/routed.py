@@ -1,14 +1,11 @@
-"""Fix the routes, colours and failover targets of routed topologies.
+"""Fixes the routes, colours and failover targets of routed topologies. Start with `fix_routed`.
 
-Add the missing colours and failover targets that a fault-tolerance requirement needs.
+It adds the colours and failover targets that a fault-tolerance requirement needs. `Proposals` collects the destinations
+that the findings name, and asks `momlint.tools.fixing.tables` for the fewest changes to each. `write_routes` writes
+them into routing tables, recovery tables and CSV files.
 
-Write route changes into routing tables, recovery tables and CSV files.
-
-Propose routing table changes for the findings of a routed topology.
-
-`Proposals` collects the destinations that the findings name, and asks `momlint.tools.fixing.tables` for the fewest
-changes to each. A row tells the broker `location` to forward to `via`. A *column* holds the distances
-and shortest paths to one destination in one colour.
+A row tells the broker `location` to forward to `via`. A *column* holds the distances and shortest paths to one
+destination in one colour.
 """
 
 from __future__ import annotations

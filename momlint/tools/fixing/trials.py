@@ -1,15 +1,11 @@
-"""Try edits on one deployment or topology, keep those that improve it, and record why others are rejected.
+"""Tries fixes on one deployment or topology, keeps those that improve it, and records why others are rejected.
 
-Check topologies with trial contents in place of their files.
+`Checker` checks the input with trial contents in place of its files, and `FixTrials` judges the result:
 
-Decides from a `Comparison` whether an edit is an acceptable fix. A fix must not add notes without need.
-
-Check that a change preserves every delivery, and in a bridged topology its topic name.
-
-Findings cover only declared subscriptions. Without subscriptions, removing a link could lose messages and cause no
-finding. This module therefore compares the deliveries of every affected topic before and after the change.
-
-Refuses edits to text that a template may change or omit. momlint verifies a fix for only one rendering.
+- A fix must remove a finding, and must not add notes without need.
+- It must preserve every delivery, and in a bridged topology its topic name. Findings cover only declared subscriptions,
+  so removing a link could lose messages and cause none. `loses` therefore compares every affected topic.
+- It must not edit text that a template may change or omit, because momlint verifies only one rendering.
 """
 
 from __future__ import annotations

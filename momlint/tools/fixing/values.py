@@ -1,21 +1,17 @@
 """Corrects a host, a port or a setting's name in Compose and Kubernetes deployments, if exactly one value fits.
 
-This module proposes the edits, and `momlint.tools.fixing.values` verifies them.
-
-A value stays as it is if:
+`ValueFixer` proposes the edits. A value stays as it is if:
 
 - the fault is in doubt, or TLS or the broker's own setting may be wrong;
 - a variable, an environment file or the application's own configuration supplies the address;
 - the name belongs to a credential, a grant or a placement rule;
 - the setting can move or expire stored messages, or ``--base`` compares it.
 
-Corrects all cells of a column that have one mistake, such as capital letters or lost leading zeros.
+`column_repair` corrects all cells of a column that have one mistake, such as capital letters or lost leading zeros.
 
-Tries corrections of hosts, ports and names, and verifies them.
-
-An address decides which brokers and clients form a deployment, and overlays share the files of their base. So each
-trial groups the files of the run again, and judges every deployment that reads an edited file. That is costly, so one
-trial carries as many independent edits as it can.
+`ValueTrials` verifies the edits. An address decides which brokers and clients form a deployment, and overlays share the
+files of their base. So each trial groups the files of the run again, and judges every deployment that reads an edited
+file. That is costly, so one trial carries as many independent edits as it can.
 """
 
 from __future__ import annotations

@@ -1,10 +1,7 @@
-"""Selects the writer that turns a fix into text patches. Start with `writer_for`.
+"""Turns a fix into text patches, with the writer of the file's format. Start with `writer_for`.
 
-This package has the writers for topology files and CSV tables. Each product has its own in `momlint.readers.products`.
-
-Edit recovery routes in a CSV file and preserve the unchanged cells.
-
-Edit the links, filters and hop limits of a bridged topology file.
+`TopologyWriter` edits the links, filters and hop limits of a bridged topology file, and `CsvRows` edits recovery routes
+and preserves the unchanged cells. Each product has its own writer in `momlint.readers.products`.
 
 An `EditSite` locates an edit by its key path: ``("links", 2)`` is the third link, and ``("links", 2, "topics", 0)`` is
 its first filter. The `children` of a mapping alternate between keys and values. The methods raise `Unpatchable` if the

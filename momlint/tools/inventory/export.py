@@ -1,9 +1,7 @@
-"""Export deployments, topologies and findings as DataFrames or Parquet tables for SQL queries.
+"""Exports deployments, topologies and findings as DataFrames or Parquet tables for SQL queries.
 
 Each unit yields one row with a list for each table. Spark expands and writes the lists, so no process holds a whole
-table.
-
-Give each topic of a large table its rows in an inventory, although only one of each class was checked.
+table. `for_each_topic` gives every topic of a large table its rows, although only one of each class was checked.
 """
 
 from __future__ import annotations

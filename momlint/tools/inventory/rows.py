@@ -1,6 +1,6 @@
-"""Build the inventory rows for the broker pairs of a routed topology.
+"""Defines the tables of an inventory, and builds the rows for the broker pairs of a routed topology.
 
-Define the tables of an inventory. Stored tables keep their columns, so new data goes into new tables.
+Stored tables keep their columns, so new data goes into new tables.
 """
 
 from __future__ import annotations

@@ -1,10 +1,8 @@
-"""Simulate the brokers of a tree of sites: processing time, failure detection and failover.
+"""Simulates the brokers of a tree of sites: their protocol steps, processing time, failure detection and failover.
 
-A *site* has one active broker and any number of standbys. `Handler` holds the protocol steps, and `BrokerNode` runs
-them as a simpy process. An `Envelope` carries a payload and takes time to process. A `Note` is a control message, and
-takes none.
-
-Implement a broker's protocol steps for events, subscriptions and sequencer requests, without timing.
+A *site* has one active broker and any number of standbys. `Handler` holds the protocol steps, without timing, and
+`BrokerNode` runs them as a simpy process. An `Envelope` carries a payload and takes time to process. A `Note` is a
+control message, and takes none.
 
 A step receives a copy, requests a sequence number, delivers an event, forwards it or acknowledges it. `work_on` takes
 all enabled steps. Callers can also take them one at a time. A `BrokerJob` tracks one payload through these steps.

@@ -1,12 +1,10 @@
-"""Simulate publishers and subscribers. They never fail, and they connect to their site's active broker.
+"""Simulates the network around the brokers of a tree of sites: its clock, channels, clients and sites.
 
-Implement the retransmission and failure suspicion that clients and brokers share.
-
-Define a simulated broker's state: the part that can be replicated to standbys, and its local jobs.
-
-Track a site's active broker and the presumed active brokers of its neighbours.
-
-Provide the clock, channels and log that simulated clients and brokers share.
+- `SimulatedNetwork` has the clock, the channels and the log.
+- `Sender` implements the retransmission and failure suspicion that clients and brokers share.
+- A `ClientNode` publishes or subscribes. It never fails, and connects to its site's active broker.
+- A `SiteNode` tracks its active broker, and the presumed active brokers of its neighbours.
+- `Memory` is the part of a broker's state that can be replicated to standbys.
 """
 
 from __future__ import annotations

@@ -1,15 +1,11 @@
-"""Run a failure script under a recovery protocol, and measure packet loss and convergence.
+"""Runs a failure script under a recovery protocol, and measures packet loss and convergence. Start with `recover`.
 
-Start with `recover`. The protocols are pre-calculated routing tables (`pcrt`), `ospf` and resilient routing layers
-(`rrl`). An *incident* is one failure or recovery in the script.
+An *incident* is one failure or recovery in the script. The protocols are:
 
-Simulate OSPF failure recovery: brokers flood link states and recompute shortest paths after a delay.
-
-Simulate pre-calculated routing tables (PCRT): brokers flood the current colour and switch to its table.
-
-Every broker holds a routing table for each colour, so recovery needs no computation.
-
-Simulate resilient routing layers (RRL). Each broker and link has a *safe* layer whose routes avoid it.
+- Pre-calculated routing tables (`PcrtRouter`). Brokers flood the current colour and switch to its table, so recovery
+  needs no computation.
+- OSPF (`OspfRouter`). Brokers flood link states, and recompute shortest paths after a delay.
+- Resilient routing layers (`RrlRouter`). Each broker and link has a *safe* layer whose routes avoid it.
 """
 
 from __future__ import annotations

@@ -1,11 +1,8 @@
-"""Implement the failure detection, forwarding and flooding that the three recovery protocols share.
+"""Simulates what the three recovery protocols share: links, forwarding, failure detection and flooding.
 
-Each broker sends a heartbeat (``hello``) on every link, and marks a link as down after a long silence. A *notice*
-announces such a change, and its *origin* is the broker that created it.
-
-Simulate packet links with a bit rate, a latency and a queue in each direction.
-
-Build the input of a packet-level simulation: brokers, links, traffic, colours and protocol settings.
+`topology_of` builds its input. A `Cable` has a bit rate, a latency and a queue in each direction. Each broker sends a
+heartbeat (``hello``) on every link, and marks a link as down after a long silence. A *notice* announces such a change,
+and its *origin* is the broker that created it.
 """
 
 from __future__ import annotations

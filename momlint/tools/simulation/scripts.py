@@ -1,12 +1,9 @@
-"""Parse failure scripts with lines such as ``at 50 fail 2--3`` and ``at 100 heal 2--3``.
+"""Parses the scripts of both simulators, and reports each invalid line.
 
-Compensate for floating-point error in the clock, so that events at 0.3 and at 0.1 + 0.2 are simultaneous.
+A script has one step per line, and ``#`` comments. `read_script` reads a delivery script. `read_faults` reads a failure
+script, with lines such as ``at 50 fail 2--3`` and ``at 100 heal 2--3``.
 
-Parse delivery simulation scripts into steps and report each invalid line.
-
-Split simulation scripts into words with source positions. A script has one step per line and ``#`` comments.
-
-Compute the summary statistics of simulation reports.
+`wait_until` allows for floating-point error in the clock, so that steps at 0.3 and at 0.1 + 0.2 are simultaneous.
 """
 
 from __future__ import annotations

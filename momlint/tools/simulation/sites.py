@@ -1,8 +1,7 @@
-"""Build the input of a delivery simulation: sites, clients and the six routing and ordering policies.
+"""Defines the input, the messages and the results of a delivery simulation in a tree of sites.
 
-Define the results of a delivery simulation and detect duplicates and ordering violations.
-
-Define the messages that simulated clients and brokers exchange in a tree of sites.
+A `SimulatedDesign` has the sites and the clients, and runs under one of six routing and ordering policies.
+`duplicates_of` and `disorder_of` find the violations in its `DeliveryOutcome`.
 """
 
 from __future__ import annotations

@@ -1,28 +1,17 @@
-"""Records and checks the invariants that prove client properties.
+"""Records and checks the invariants that prove client properties. The checker shares no code with the search.
 
-The checker shares no code with the search. `violation` returns the proof obligation that an invariant fails, or None if
-the invariant is a valid proof.
-
-Writes and verifies the certificate record of a `pubsub` section, which holds one invariant per property.
-
-Checks with an SMT solver that an invariant proves a property for any number of clients.
-
-An invariant excludes *boxes*. A box is a set of global states plus a set of local states for each of k clients. The
-invariant is a proof if:
+The record of a `pubsub` section holds one invariant per property. An invariant excludes *boxes*. A box is a set of
+global states plus a set of local states for each of k clients. The invariant is a proof if:
 
 * no initial configuration is in a box;
 * every violating configuration is in a box;
 * no step leads from outside all boxes into a box.
 
-A box constrains only k clients, so each obligation involves only those and the acting client. The first condition is
-checked by counting. The others use one script per number of clients, with a Boolean for each transition, k and actor.
-An obligation fails if its Boolean can be true.
+`violation` returns the obligation that an invariant fails, or None. A box constrains only k clients, so each obligation
+involves only those and the acting client. The first is checked by counting. The others use one SMT script per number of
+clients, with a Boolean for each transition, k and actor. An obligation fails if its Boolean can be true.
 
-Defines a certificate's invariant as the broker and client states that can never occur.
-
-Renders proof obligations as SMT-LIB text. jinja2 is imported on first use.
-
-Describes the invariant behind a proof in sentences about unreachable client states.
+`sentences` describes an invariant in words, as the client states that can never occur.
 """
 
 from __future__ import annotations

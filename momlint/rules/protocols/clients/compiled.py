@@ -5,7 +5,9 @@ topic's retained message. A local state holds the client's role, state, connecti
 and pending deliveries.
 
 A *transition* maps the global state, the acting client's state and the other clients' states independently. Each case
-of a step is therefore a separate transition, and the preimage of a product of sets is again a product.
+of a step is therefore a separate transition, and the preimage of a product of sets is again a product. Each map is an
+array from a state's number to its successor, or to `NONE` if the transition is disabled. In array shapes, L is the
+number of client states.
 
 Three reductions shrink the model without changing the length of any trace:
 
@@ -14,11 +16,6 @@ Three reductions shrink the model without changing the length of any trace:
 * indistinguishable local states are merged (`merge_states`, the coarsest congruence).
 
 Idle workers are interchangeable, so the first idle worker takes each published message.
-
-Enumerates and numbers the states of a client model, and merges those that behave identically.
-
-`compiled` calls this module. A transition becomes an array that maps each state number to its successor, or to `NONE`
-if it is disabled. In array shapes, L is the number of client states.
 """
 
 from __future__ import annotations

@@ -1,16 +1,13 @@
-"""Limits the size and duration of a search. Exceeding a limit leaves the query undecided.
+"""Defines the model of the `pubsub` section: its messages, roles and properties, and its compiled states.
 
-Parses formulas about one client, such as ``lead and not received(claim)``.
+In a `PubsubModel`, names are consecutive integer ids. States are numbered per role, topics in order of first use, and
+messages and roles in document order.
 
-``not`` binds tightest, then ``and``, then ``or``. A word is a predicate, a state, ``role.state`` or a role. A name
-needs quotes if it has characters other than letters, digits, ``_``, ``-`` and ``.``.
+`parse` reads a formula about one client, such as ``lead and not received(claim)``, and `holds` evaluates it. ``not``
+binds tightest, then ``and``, then ``or``. A word is a predicate, a state, ``role.state`` or a role. A name needs quotes
+if it has characters other than letters, digits, ``_``, ``-`` and ``.``.
 
-Defines the states and transitions of a compiled client model, and evaluates formulas on a client's state.
-
-Defines the parsed `pubsub` section: messages, roles, broker settings and properties.
-
-Names become consecutive integer ids. States are numbered per role, topics in order of first use, and messages and roles
-in document order.
+A `SearchBudget` limits the size and duration of a search. Exceeding it leaves the query undecided.
 """
 
 from __future__ import annotations

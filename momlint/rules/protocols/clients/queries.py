@@ -1,9 +1,9 @@
-"""Runs and caches the queries about a topology's clients, and records how each was decided.
+"""Decides the queries about a topology's clients, by finding a shortest trace or a proof for any number of clients.
 
-Decides one query about clients, by finding a shortest trace or a proof for any number of clients.
+In `decide`, a short `forward` search tries a few clients first. The `backward` search then either proves the property
+or gives the fewest clients that violate it. In that case, a second forward search builds the trace.
 
-A short `forward` search tries a few clients first. The `backward` search then either proves the property or gives the
-fewest clients that violate it. In that case, a second forward search builds the trace.
+`ClientQueries` caches the answers, and records how each was decided.
 """
 
 from __future__ import annotations

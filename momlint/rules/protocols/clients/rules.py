@@ -1,10 +1,8 @@
-"""Runs the rules for the `pubsub` section and collects the findings and proved claims.
+"""Runs the rules for the `pubsub` section, and collects the findings and proved claims.
 
-Reports MOM851: a client property can be violated. The trace is the shortest one with the fewest clients.
-
-Reports MOM853: no client can ever take a step.
-
-Reports MOM852: a property holds only because no client ever satisfies one of its subformulas.
+- MOM851: a client property can be violated. The trace is the shortest one with the fewest clients.
+- MOM852: a property holds only because no client ever satisfies one of its subformulas.
+- MOM853: no client can ever take a step.
 """
 
 from __future__ import annotations
@@ -100,7 +98,7 @@ class PubsubAnalysis:
         if INVARIANTS in self.request.sections:
             outcome.sections.append(self._invariants(queries))
         if self.request.certificate_folder is not None:
-            self._certify(queries, outcome, self.request.certificate_folder)
+            outcome.certificates, outcome.uncertified = self._certificates(queries, self.request.certificate_folder)
         return outcome
 
     def _invariants(self, queries: ClientQueries) -> ReportSection:
@@ -113,19 +111,18 @@ class PubsubAnalysis:
         name = self.loaded.topology.name if self.loaded.topology is not None else ""
         return ReportSection(f"Client invariants of {name} ({self.loaded.source.file})", tuple(lines))
 
-    def _certify(self, queries: ClientQueries, outcome: Outcome, folder: str) -> None:
+    def _certificates(self, queries: ClientQueries, folder: str) -> tuple[list[str], list[str]]:
+        """Return the certificate records, and the reasons for a missing one. Exactly one list has an item."""
         from momlint.prove.certificates.digests import named
 
         file = self.loaded.source.file
         try:
             record = queries.record(named(self.loaded, folder))
         except (OSError, ValueError) as error:
-            outcome.uncertified.append(f"{file}: cannot re-read the file: {error}")
-            return
-        if record is not None:
-            outcome.certificates.append(record)
-        else:
-            outcome.uncertified.append(f"{file}: not every property of its clients was proved by an invariant")
+            return [], [f"{file}: cannot re-read the file: {error}"]
+        if record is None:
+            return [], [f"{file}: not every property of its clients was proved by an invariant"]
+        return [record], []
 
 
 def find_property_violated(queries: ClientQueries) -> Iterator[Draft]:

@@ -201,11 +201,12 @@ class _Search:
             self._notice(port, struck)
             self.network = network
 
-    def _push(self, step: RecoveryStep, stage: dict[int, _Stage], struck: int) -> None:
+    def _push(self, step: RecoveryStep, seeds: dict[int, _Stage], struck: int) -> None:
         """Append a step and its reachable states to the run, search onwards, and then remove them again."""
-        for origin, seeds in stage.items():
-            if len(self.network.announced[origin]) > 1:
-                self._add_reachable_states(origin, seeds)
+        stage = {
+            origin: self._reachable_states(origin, states) if len(self.network.announced[origin]) > 1 else states
+            for origin, states in seeds.items()
+        }
         self.spine.append(step)
         self.stages.append(stage)
         self._continue(struck)
@@ -263,8 +264,9 @@ class _Search:
         # An entry of `tables` is (first sequence number, comparison table).
         return broker != origin and self.tables[origin][state.start][1][version][state.known[broker]]
 
-    def _add_reachable_states(self, origin: int, states: _Stage) -> None:
-        """Add all states that are reachable without another failure or port change."""
+    def _reachable_states(self, origin: int, seeds: _Stage) -> _Stage:
+        """Return some states, and all that are reachable from them without another failure or port change."""
+        states = dict(seeds)
         successors = self._eagerly if self.eager else self._freely
         queue = list(states)
         for number, state in enumerate(queue):
@@ -274,6 +276,7 @@ class _Search:
                 if new not in states:
                     states[new] = (state, steps, True)
                     queue.append(new)
+        return states
 
     def _flush_stale(
         self, origin: int, state: _State, steps: _Steps | list[RecoveryStep] = ()

@@ -1,6 +1,6 @@
-"""Build the models for the recovery check: the whole network if it is small, otherwise its small subnetworks.
+"""Defines the input and output of the bounded recovery check: the model, its steps and counterexamples.
 
-Define the input and output of the bounded recovery check: the model, its steps and counterexamples.
+`parts` builds the models: the whole network if it is small, and otherwise its small subnetworks.
 
 docs/routed/simulate-traffic.md describes the protocol. The engines `explore` and `smt` share only these types. `replay`
 validates their counterexamples.

@@ -1,7 +1,7 @@
 """Replay a counterexample of the recovery protocol to validate it before it is reported.
 
 This interpreter follows docs/routed/simulate-traffic.md without any state-space reduction. It shares only the data
-model with the search engines. `world` describes the kinds of step.
+model with the search engines. `model` describes the kinds of step.
 
 A *port* is one end of a link: ``port // 2`` is the link and ``port ^ 1`` is the other end. A broker *shuts* a port when
 it detects that the link is dead.

@@ -1,6 +1,6 @@
-"""Turn a counterexample of the recovery protocol into a MOM410 finding with a trace.
+"""Runs the bounded check of a topology's recovery protocol, and turns a counterexample into MOM410 with a trace.
 
-Run the bounded check of a topology's recovery protocol and record how each query was decided.
+`ConvergenceCheck` also records how each query was decided.
 """
 
 from __future__ import annotations

@@ -1,19 +1,10 @@
-"""Searches all interleavings within the bound for a shortest counterexample to each failover fault.
+"""Searches all interleavings within the bound, breadth first, for a shortest counterexample to each failover fault.
 
-`slices` divides the problem, and `search` explores each slice. `choices` lists the enabled moves, and `effects` applies
-them to a `state`. `model` holds the routes and conditions that both use.
+`explore` searches each slice of the problem (see `steps`). `Choices` lists the protocol steps and broker failures that
+can happen next. `Effects` applies one to a state, and detects the violations that it causes.
 
-Searches each failover scenario breadth first and reconstructs the counterexamples.
-
-Lists the protocol steps and broker failures that can happen next in the failover search.
-
-A site has one active broker at a time. Its *term* numbers those brokers from 0, and rises with each failover. A *slow*
-broker has been replaced because it was suspected, but can still send.
-
-Applies protocol steps to a state of the failover search, and detects the violations that they cause.
-
-`momlint.rules.protocols.sites.model.Kind` lists the steps. A site has one active broker at a time, and its *term* numbers
-those brokers from 0. A term of -1 selects the active broker.
+A site has one active broker at a time. Its *term* numbers those brokers from 0, and rises with each failover. A term of
+-1 selects the active broker. A *slow* broker has been replaced because it was suspected, but can still send.
 
 A site that cannot fail takes its steps immediately. This loses no behaviour, because a slow site is equivalent to a
 delayed message.

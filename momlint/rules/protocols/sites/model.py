@@ -1,13 +1,10 @@
-"""Computes paths, distances and the sites that each event reaches in a tree of sites.
+"""Defines and reads a delivery design, and defines the input and output of its bounded failover check.
 
-Builds a `Design` from a topology's documents and reports undeclared names as MOM102.
+`read` builds a `Design` of sites, clients and delivery settings, and reports undeclared names as MOM102. References are
+tuple indices. `SiteTree` computes the paths and distances between the sites.
 
-Defines the input and output of the bounded failover check: the model, its steps and counterexamples.
-
-docs/routed/check-event-ordering.md describes the protocol. The engines `explore` and `smt` share only these types.
-`replay` validates their counterexamples.
-
-Defines the parsed delivery design: sites, clients and delivery settings. References are tuple indices.
+docs/routed/check-event-ordering.md describes the protocol. The engines `explore` and `smt` share only `FailoverModel`,
+its steps and its counterexamples, which `replay` validates.
 """
 
 from __future__ import annotations

@@ -1,9 +1,7 @@
-"""Turns a counterexample of the bounded check into a finding with a trace and a suggested fix.
+"""Runs the bounded failover check on a design, and turns each counterexample into a finding with a trace and a fix.
 
-Runs the bounded failover check on a design and records how each query was decided.
-
-Each missing safeguard is checked alone, with all others enabled, so that every violation has one cause. The missing
-safeguards that are harmless alone are then checked together.
+`FailoverCheck` checks each missing safeguard alone, with all others enabled, so that every violation has one cause. It
+then checks together those that are harmless alone, and records how each query was decided.
 """
 
 from __future__ import annotations

@@ -1,22 +1,16 @@
-"""Runs the delivery rules on a tree of sites and collects the findings and proved claims.
+"""Runs the delivery rules on a tree of sites, and collects the findings and proved claims.
 
-Reports MOM828: a subscriber receives an event twice after a failover.
-
-Reports MOM827: a failover loses an event that was acknowledged too early or is not retransmitted.
-
-Reports MOM829: a failover breaks the required event order.
-
-Reports MOM822: a subscriber waits forever for an event that is filtered out before it reaches its site.
-
-Reports MOM823: a failure listed in `tolerate` disconnects a publisher's site from the sequencer.
-
-Reports MOM821: the sites do not form a tree because of an unknown parent, a cycle or a second root.
-
-Reports MOM826: a standby lacks replicated state, so it reuses a sequence number or forgets a subscriber.
-
-Reports MOM825: the broker failures listed in `tolerate` can take down a whole site.
-
-Reports MOM824: moving the sequencer would shorten the distance to the farthest publisher.
+| Rule | Fault |
+|---|---|
+| MOM821 | The sites do not form a tree, because of an unknown parent, a cycle or a second root |
+| MOM822 | A subscriber waits forever for an event that is filtered out before it reaches its site |
+| MOM823 | A failure listed in `tolerate` disconnects a publisher's site from the sequencer |
+| MOM824 | Moving the sequencer would shorten the distance to the farthest publisher |
+| MOM825 | The broker failures listed in `tolerate` can take down a whole site |
+| MOM826 | A standby lacks replicated state, so it reuses a sequence number or forgets a subscriber |
+| MOM827 | A failover loses an event that was acknowledged too early or is not retransmitted |
+| MOM828 | A subscriber receives an event twice after a failover |
+| MOM829 | A failover breaks the required event order |
 """
 
 from __future__ import annotations

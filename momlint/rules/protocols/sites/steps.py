@@ -1,14 +1,11 @@
-"""Precomputes event routes for one failover scenario and answers queries about its protocol states.
-
-An event is an index into `script`, which holds its publisher and topic. A site has one active broker at a time, and its
-*term* numbers those brokers from 0.
-
-Divides the failover check into small scenarios (slices) that can be searched separately.
+"""Divides the failover check into small *slices*, and defines the protocol states that the search of a slice stores.
 
 A slice fixes the published events and the sites that may fail. It watches one subscriber (two, for total order) and
 keeps only the sites between the subscriber, the publishers and the sequencer. Equivalent slices are searched once.
 
-Defines the immutable protocol states that the explicit search stores.
+`SliceModel` precomputes the routes of a slice, and answers queries about its immutable states. An event is an index
+into `script`, which holds its publisher and topic. A site has one active broker at a time, and its *term* numbers those
+brokers from 0.
 """
 
 from __future__ import annotations
