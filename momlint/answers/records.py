@@ -289,7 +289,7 @@ class StoppedStore(NamedTuple):
 
 
 class Damage(NamedTuple):
-    """The brokers that the violated routes of a scenario affect (see `momlint.answers.records`)."""
+    """The brokers that the violated routes of a scenario affect (see `damage_of`)."""
 
     #: The number of lost routes that have no path, and their ends on the smaller side of the cut.
     cut_routes: int = 0

@@ -37,14 +37,16 @@ if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
 
 
-_OFFER: Final = "; if the subscribers discard repeats, give their entry of `topics` the key `duplicates: allow`"
+_DUPLICATES_OFFER: Final = (
+    "; if the subscribers discard repeats, give their entry of `topics` the key `duplicates: allow`"
+)
 
 _Input = TypeVar("_Input", bound=Opened)
 
 #: A pass returns the result, which it may have changed or replaced.
 Pass: TypeAlias = Callable[[FileResult, _Input, Options, FleetServices], FileResult]
 
-_ADVICE = "this is test data, so name its folder to check it as a deployment"
+_TEST_DATA_ADVICE = "this is test data, so name its folder to check it as a deployment"
 
 
 def analyse_input(
@@ -167,8 +169,8 @@ def _with_offer(finding: Finding) -> Finding:
     """Return a finding whose helps end in the offer once. With ``--base``, the pass runs again after the causes."""
     cause = finding.root_cause
     if cause is not None and cause.help:
-        cause = cause._replace(help=cause.help.removesuffix(_OFFER) + _OFFER)
-    return replace(finding, help=finding.help.removesuffix(_OFFER) + _OFFER, root_cause=cause)
+        cause = cause._replace(help=cause.help.removesuffix(_DUPLICATES_OFFER) + _DUPLICATES_OFFER)
+    return replace(finding, help=finding.help.removesuffix(_DUPLICATES_OFFER) + _DUPLICATES_OFFER, root_cause=cause)
 
 
 def topology_parts(result: FileResult, opened: Opened) -> Iterable[tuple[LoadedTopology, TopologyFindings]]:
@@ -252,5 +254,5 @@ def _as_note(finding: Finding) -> Finding:
     if finding.meaning.role is FindingRole.BUG:
         return finding
     meaning = Meaning(finding.meaning.fault, finding.meaning.faults)
-    help_ = "; ".join(filter(None, (finding.help, _ADVICE)))
+    help_ = "; ".join(filter(None, (finding.help, _TEST_DATA_ADVICE)))
     return replace(finding, severity=Severity.NOTE, meaning=meaning, help=help_, doubts=())

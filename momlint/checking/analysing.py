@@ -227,11 +227,11 @@ def _add_analysis(result: FileResult, loaded: LoadedTopology, analysis: Analysis
         drafts = [*with_zone_advice(loaded.topology, drafts)]
         add_proof(result.proof, assumed_of_places(loaded.topology))
     entries = RowEntries(loaded, result.suppressions)
-    kept = _reported(loaded, drafts, FindingFilter(options, result.suppressions), entries, analysis.disagreed)
+    kept = _reported_drafts(loaded, drafts, FindingFilter(options, result.suppressions), entries, analysis.disagreed)
     for draft in _with_rows(loaded, kept):
         _add_draft(result, loaded, draft, options)
         _cover_last(result, entries.covering(draft.place))
-    for draft in _omitted(drafts, kept):
+    for draft in _omitted_drafts(drafts, kept):
         _add_draft(result, loaded, draft, options, is_hidden=True)
     outcome = analysis.outcome({draft.code for draft in drafts})
     outcome.proof.gaps = tuple(map(names.in_finding, outcome.proof.gaps))
@@ -250,7 +250,7 @@ def _add_analysis(result: FileResult, loaded: LoadedTopology, analysis: Analysis
     return outcome
 
 
-def _reported(
+def _reported_drafts(
     loaded: LoadedTopology,
     drafts: Iterable[Draft],
     selection: FindingFilter,
@@ -277,7 +277,7 @@ def _with_rows(loaded: LoadedTopology, drafts: list[Draft]) -> Iterable[Draft]:
     return map(evidence.added_to, evidence.merged(drafts))
 
 
-def _omitted(drafts: Iterable[Draft], kept: Iterable[Draft]) -> Iterator[Draft]:
+def _omitted_drafts(drafts: Iterable[Draft], kept: Iterable[Draft]) -> Iterator[Draft]:
     """Yield the disabled and superseded findings, because they count for the verdict."""
     reported = {(draft.code, draft.place) for draft in kept}
     return (draft for draft in drafts if (draft.code, draft.place) not in reported)

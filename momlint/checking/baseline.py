@@ -116,7 +116,7 @@ class _Matcher:
         former_names = {new: old for old, new in reversed([*renamed.items()])}
         for current in self.baseline.keys(finding.file, finding, partial(_rename, replicas)):
             unused = self._unused(current)
-            yield from (key for key in unused if renamed and _same(_rename(renamed, key[2]), current[2]))
+            yield from (key for key in unused if renamed and _is_same_key(_rename(renamed, key[2]), current[2]))
             if not any(map(is_digest, unused)):
                 continue
             # A digest cannot be renamed, so compute the digests that the finding had.
@@ -131,7 +131,9 @@ class _Matcher:
             own_key = self.baseline.key(finding.file, finding)
             renamed = self.names.get(finding.file, FormerNames({}, {})).renamed
             yield from (
-                key for key in self._unused(own_key) if _same(_rename(renamed, key[2]), own_key[2], finding.examples)
+                key
+                for key in self._unused(own_key)
+                if _is_same_key(_rename(renamed, key[2]), own_key[2], finding.examples)
             )
 
     def without_replicas(self, findings: Sequence[Finding]) -> Iterator[Finding]:
@@ -184,7 +186,7 @@ def _rename(names: Mapping[str, str], about: str) -> str:
     return re.sub(rf'(?:(?<=["`])|(?<=\.to\.))(?:{choices})(?=[`./]|"(?!:))', lambda match: escaped[match[0]], about)
 
 
-def _same(stored: str, current: str, ignored: Sequence[str] = ()) -> bool:
+def _is_same_key(stored: str, current: str, ignored: Sequence[str] = ()) -> bool:
     """Return whether two keys match, apart from the order of the names in their JSON and the `ignored` values."""
 
     def unordered(data: dict[str, object]) -> dict[str, object]:

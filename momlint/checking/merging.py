@@ -67,7 +67,7 @@ from momlint.model.read_names import Understanding
 from momlint.report.obstacles import result_of
 
 #: An external broker that no topology file names is called after its address, which has a scheme, a port or a domain.
-_ADDRESS: Final = r"[^/]*[:.]"
+_EXTERNAL_ADDRESS: Final = r"[^/]*[:.]"
 
 #: An incomplete run offers at most this many patterns to exclude.
 _MAX_EXCLUSIONS: Final = 12
@@ -277,7 +277,7 @@ def _included_files(result: FileResult) -> set[str]:
 def _assumed_for_run(proof: Proof, summary: Summary) -> tuple[Assumption, ...]:
     """Return what the totals of a run assume. A config file rarely states its own address, which a peer may use."""
     has_peers = summary.brokers - len(proof.external) > 1
-    if has_peers and any(re.match(_ADDRESS, name) for name in proof.external):
+    if has_peers and any(re.match(_EXTERNAL_ADDRESS, name) for name in proof.external):
         return (Assumption("external-addresses"),)
     return ()
 
@@ -403,10 +403,10 @@ def with_environments_merged(findings: Sequence[Finding], named: Sequence[NamedR
         else:
             kept.append(finding)
             affected.append(names)
-    return [*map(_naming, kept, affected)]
+    return [*map(_with_deployment_names, kept, affected)]
 
 
-def _naming(finding: Finding, deployments: set[str]) -> Finding:
+def _with_deployment_names(finding: Finding, deployments: set[str]) -> Finding:
     if len(deployments) < 2 or finding.severity is Severity.NOTE:
         return finding
     clause = f"it affects {counted(len(deployments), 'deployment')} ({listed(sorted(deployments))})"

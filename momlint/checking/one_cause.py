@@ -19,7 +19,7 @@ import re
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import replace
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from momlint.base.phrasing import counted, fields_of, listed
 from momlint.base.rule_files import traits_of
@@ -29,10 +29,6 @@ from momlint.findings.folded import abridged, unabridged
 from momlint.findings.meaning import FindingRole
 from momlint.findings.verdict import Evidence, Property, Verdict
 from momlint.source.gaps import Gap
-
-if TYPE_CHECKING:
-    pass
-
 
 #: Up to this many notes of one cause stay separate.
 MAX_SEPARATE: Final = 10
@@ -47,7 +43,7 @@ _MISSPELT_KEY: Final = "unknown-setting-ignored"
 _UNUSABLE_LOGIN: Final = "login-fits-no-listener"
 _SEVERITIES: Final = (Severity.ERROR, Severity.WARNING, Severity.NOTE)
 #: A merged finding has at most this many related locations, and names this many clients.
-_MAX_RELATED, _MAX_NAMES = 50, 5
+_MAX_RELATED, _MAX_CLIENT_NAMES = 50, 5
 
 #: A merged finding locates this many further differences, and this many consequences.
 _MAX_DIFFERENCES, _MAX_CONSEQUENCES = 20, 3
@@ -68,16 +64,16 @@ def _with_hosts_merged(findings: Sequence[Finding]) -> list[Finding]:
             positions[finding.cause.key, finding.severity, finding.file, finding.span].append(position)
     kept = dict(enumerate(findings))
     for first, *others in positions.values():
-        hosts, noun = _affected([findings[position] for position in (first, *others)])
+        hosts, noun = _affected_hosts([findings[position] for position in (first, *others)])
         if len(hosts) > 1:
-            names = listed(_shortened(hosts), _MAX_REPEATED_NAMES)
+            names = listed(_short_host_names(hosts), _MAX_REPEATED_NAMES)
             advice = [f"the same cause affects {counted(len(hosts), noun)} ({names})", findings[first].help]
             repeats = tuple(kept.pop(position) for position in others)
             kept[first] = replace(findings[first], help="; ".join(filter(None, advice)), repeats=repeats)
     return [*kept.values()]
 
 
-def _affected(findings: Sequence[Finding]) -> tuple[list[str], str]:
+def _affected_hosts(findings: Sequence[Finding]) -> tuple[list[str], str]:
     """Return what has a fault, and its noun. For a shared text, these are the first names that differ."""
     causes = [finding.cause for finding in findings if finding.cause is not None]
     if all(cause.hosts for cause in causes):
@@ -88,7 +84,7 @@ def _affected(findings: Sequence[Finding]) -> tuple[list[str], str]:
     return [], "instance"
 
 
-def _shortened(hosts: Sequence[str]) -> Sequence[str]:
+def _short_host_names(hosts: Sequence[str]) -> Sequence[str]:
     """Remove the domains from host names, if they stay distinct."""
     short = [host if _IP_ADDRESS.search(host) else host.partition(".")[0] for host in hosts]
     return short if len(set(short)) == len(hosts) else hosts
@@ -105,11 +101,11 @@ def _with_notes_merged(findings: Sequence[Finding], gaps: Iterable[Problem]) -> 
     kept = dict(enumerate(findings))
     for first, *others in positions.values():
         if 1 + len(others) > MAX_SEPARATE:
-            kept[first] = _merged_repeats(kept[first], [kept.pop(position) for position in others])
+            kept[first] = _merged_notes(kept[first], [kept.pop(position) for position in others])
     return [*kept.values()]
 
 
-def _merged_repeats(note: Finding, others: Sequence[Finding]) -> Finding:
+def _merged_notes(note: Finding, others: Sequence[Finding]) -> Finding:
     related = (Related(other.file, other.span, "the same cause") for other in others[:_MAX_RELATED_REPEATS])
     count = counted(len(others), "more note")
     help_ = f"{note.help}; {count} have the same cause, and `momlint inspect` lists their files"
@@ -119,7 +115,7 @@ def _merged_repeats(note: Finding, others: Sequence[Finding]) -> Finding:
 
 def with_consequences_merged(findings: Sequence[Finding]) -> list[Finding]:
     """Return one finding for each cause, in the same order. Its `repeats` holds the others."""
-    causes = [_cause(finding, position) for position, finding in enumerate(findings)]
+    causes = [_cause_key(finding, position) for position, finding in enumerate(findings)]
     _join_at_listeners(findings, causes)
     faults: dict[tuple[str, Span], Hashable] = {}
     for finding, cause in zip(findings, causes, strict=True):
@@ -140,7 +136,7 @@ def with_consequences_merged(findings: Sequence[Finding]) -> list[Finding]:
     kept = {}
     for positions in groups.values():
         first, *others = sorted(positions, key=lambda position: _rank(findings[position]))
-        kept[first] = _merged(findings[first], [findings[position] for position in others])
+        kept[first] = _merged_consequences(findings[first], [findings[position] for position in others])
     return [kept[position] for position in sorted(kept)]
 
 
@@ -241,7 +237,7 @@ def _publisher(finding: Finding) -> str | None:
     return None if finding.witness is None else finding.witness.source
 
 
-def _cause(finding: Finding, position: int) -> Hashable:
+def _cause_key(finding: Finding, position: int) -> Hashable:
     """Return a key that is equal for the findings of one wrong setting."""
     if finding.is_at_cause:
         return finding.file, finding.span
@@ -265,7 +261,7 @@ def _rank(finding: Finding) -> tuple[object, ...]:
     return _SEVERITIES.index(finding.severity), finding.is_enforced, kind, finding.stable_location, finding.sort_key
 
 
-def _merged(first: Finding, others: Sequence[Finding]) -> Finding:
+def _merged_consequences(first: Finding, others: Sequence[Finding]) -> Finding:
     if not others:
         return first
     repeats = (*first.repeats, *(repeat for other in others for repeat in (other, *other.repeats)))
@@ -285,7 +281,7 @@ def _merged(first: Finding, others: Sequence[Finding]) -> Finding:
     help_ = next(filter(_stops_hop, others), first).help if first.causes else first.help
     help_ = next((f"{other.message}; {other.help}" for other in others if other.reason == _MISSPELT_KEY), help_)
     if len(clients) > 1:
-        help_ = f"the same cause affects {len(clients)} clients ({listed(clients, _MAX_NAMES)}); {help_}"
+        help_ = f"the same cause affects {len(clients)} clients ({listed(clients, _MAX_CLIENT_NAMES)}); {help_}"
     return replace(
         first,
         help=help_,
@@ -331,12 +327,12 @@ def _merged_mistakes(first: Finding, others: Sequence[Finding]) -> Finding:
             lines.add((other.file, other.span.start.line))
             related.append(Related(other.file, other.span, other.message))
     help_ = first.help
-    if extent := _extent([first, *differences]):
+    if extent := _extent_of_mistake([first, *differences]):
         help_ = f"the same cause affects {extent}; {help_}"
     return replace(first, help=help_, related=tuple(related), repeats=tuple(others), cause=None)
 
 
-def _extent(differences: Sequence[Finding]) -> str:
+def _extent_of_mistake(differences: Sequence[Finding]) -> str:
     """Count and name the brokers or links that differ like the first, or return an empty string if it is alone."""
     is_about_links = "source" in differences[0].data
     names: dict[str, None] = {}

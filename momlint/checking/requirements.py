@@ -2,7 +2,7 @@
 
 `with_concerns` fills `Finding.concerns`, from which the verdict takes the state of each entry. Most findings name their
 topics, but one about a link does not. Suppose that a bridge dials the wrong port. Its link stays in the topology,
-because repairing it could close a loop. So `_Search` checks the requirements again while that link forwards nothing,
+because repairing it could close a loop. So the requirements are checked again while that link forwards nothing,
 and each one that then fails gets an error (MOM803).
 
 `with_entry_routes` gives a finding about whole entries their routes and filters, so that a baseline accepts only those.
@@ -71,7 +71,7 @@ def with_concerns(
 
     if (links := working_links_of(loaded)) is None:
         return concerned
-    search = _Search(loaded, links, requirements, selection)
+    search = _BrokenLinkSearch(loaded, links, requirements, selection)
     causes = search.causes({index: concerned[index] for index in about_links})
     for cause in causes:
         concerned[cause.position] = replace(cause.finding, concerns=frozenset())
@@ -87,7 +87,7 @@ def with_concerns(
             finding = concerned[cause.position]
             concerned[cause.position] = replace(finding, concerns=_ids(lost).union(finding.concerns or ()))
         if fails:
-            concerned.append(_failure([cause.finding for cause in suspects], lost, selection))
+            concerned.append(_broken_link_error([cause.finding for cause in suspects], lost, selection))
     return concerned
 
 
@@ -160,7 +160,7 @@ def _with_duplicates_of_readers(
     refusing = [topic for topic in loaded.topology.topics if not topic.allows_duplicates]
     by_topic = {requirement.topic: requirement for requirement in requirements}
     links = working_links_of(loaded)
-    search = None if links is None else _Search(loaded, links, requirements, selection)
+    search = None if links is None else _BrokenLinkSearch(loaded, links, requirements, selection)
 
     def with_entries(finding: Finding) -> Finding:
         queue = fields_of(finding.phrase).get("other")
@@ -219,7 +219,7 @@ def _with_refusals(findings: list[Finding]) -> list[Finding]:
     return findings
 
 
-class _Search:
+class _BrokenLinkSearch:
     """Finds the requirements that fail without the faulty links, and the finding to blame for each."""
 
     def __init__(
@@ -328,7 +328,9 @@ def _is_broken(cause: _Cause) -> bool:
     return cause.finding.meaning.link is LinkEffect.BROKEN
 
 
-def _failure(causes: Sequence[Finding], lost: Sequence[CheckedRequirement], selection: FindingFilter) -> Finding:
+def _broken_link_error(
+    causes: Sequence[Finding], lost: Sequence[CheckedRequirement], selection: FindingFilter
+) -> Finding:
     """Return the error for requirements that need a broken link. It is located at its cause, if that is known."""
     first, cause = lost[0], causes[0]
     if len(causes) == 1:

@@ -59,7 +59,7 @@ _REPORT_IT = (
 _LONGEST_FAULT = 200
 
 #: A memory address, which differs between processes.
-_ADDRESS = re.compile(r"\b0x[0-9a-fA-F]{6,}")
+_MEMORY_ADDRESS = re.compile(r"\b0x[0-9a-fA-F]{6,}")
 
 
 #: A suppression comment: the line that it applies to, its codes or prefixes, and its own span.
@@ -354,14 +354,14 @@ def internal_error(file: str, error: Exception) -> FileResult:
         raise MemoryError from error
     start = Position(1, 1)
     result = FileResult(summary=Summary(files=1, complete=False), sources={file: ()})
-    result.findings.append(make_finding(OWN_FAULT, file, Span(start, start), _fault(error), _REPORT_IT))
+    result.findings.append(make_finding(OWN_FAULT, file, Span(start, start), _describe_exception(error), _REPORT_IT))
     return result
 
 
-def _fault(error: Exception) -> str:
+def _describe_exception(error: Exception) -> str:
     """Describe an exception in the same words in every process."""
     lines = str(error).splitlines()
-    text = _ADDRESS.sub("0x...", lines[0]) if lines else ""
+    text = _MEMORY_ADDRESS.sub("0x...", lines[0]) if lines else ""
     if len(text) > _LONGEST_FAULT and not isinstance(error, InternalError):
         text = text[:_LONGEST_FAULT] + "..."
     # An InternalError explains itself, so its type is omitted.

@@ -62,10 +62,12 @@ def files_of(unit: Unit, workspace: Workspace) -> set[str]:
     """Return the real paths of the files that a deployment or topology depends on."""
     if not isinstance(unit, str):
         return set(map(real_path, unit.files))
-    return set(map(real_path, attempt(lambda: workspace.in_time(lambda: _parts(unit, workspace))) or [unit]))
+    return set(
+        map(real_path, attempt(lambda: workspace.in_time(lambda: _files_of_topology(unit, workspace))) or [unit])
+    )
 
 
-def _parts(topology: str, workspace: Workspace) -> list[str]:
+def _files_of_topology(topology: str, workspace: Workspace) -> list[str]:
     """Return a topology file with its includes, rows, broker configuration files and recovery tables."""
     files = [topology]
     data = b"" if topology == STDIN else as_utf8(workspace.topology_access(topology).read(topology))

@@ -43,7 +43,7 @@ from momlint.base.hosts import is_loopback
 from momlint.base.search import reachable
 from momlint.findings import Place
 from momlint.findings.settings import Setting, SettingScope
-from momlint.model.bridged.network import BridgedNetwork
+from momlint.model.bridged.network import BridgedNetwork, net_of
 from momlint.model.bridged.topic_class import BrokerTopic, Rewritten
 from momlint.model.facts import product_settings as facts
 from momlint.model.facts.forwarding import FORWARDING, FORWARDING_KEYS, forwarding_of
@@ -170,9 +170,6 @@ class Refusal(NamedTuple):
 
 def design_of(loaded: LoadedTopology, listed: Sequence[Setting] = ()) -> Design:
     """Return the design of a valid topology, outside a check. Its searches use only the graph engine."""
-    from momlint.model.bridged.network import net_of
-    from momlint.prove.bridged.loops.search import Outcomes
-
     assert loaded.topology is not None
     return Design(loaded, Outcomes(net_of(loaded.topology), "graph"), listed)
 

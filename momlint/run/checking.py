@@ -22,7 +22,7 @@ from momlint.findings.verdict import Status
 from momlint.model.units import file_count, first_file
 from momlint.readers.inputs.discovery import discover
 from momlint.readers.inputs.discovery.discover import STDIN
-from momlint.run.inputs import Inputs
+from momlint.run.inputs import Inputs, closed_link_results, uncompared_results
 from momlint.run.options import (
     Arguments,
     build_options,
@@ -145,7 +145,6 @@ class Run:
     ) -> Iterator[tuple[Options, Finish]]:
         """Yield the options of one check, and the function that builds its report. ``--base`` affects both."""
         from momlint.checking import merge
-        from momlint.run.inputs import closed_link_results, uncompared_results
 
         inputs, base = self.inputs, self._base
         options = replace(inputs.options, finds_root_causes=finds_root_causes, compares_written_folders=True)

@@ -56,6 +56,44 @@ _ROLES: dict[str, Direction] = {"consumer": "reads", "subscriber": "reads", "pro
 _GLOB = str.maketrans({"*": ".*", "?": ".", ".": r"\."})
 
 
+class SuggestedFlow(NamedTuple):
+    """The topics that match `key` get from each publisher to each subscriber."""
+
+    key: str
+    publishers: tuple[int, ...]
+    subscribers: tuple[int, ...]
+    arrives_as: str | None = None
+    #: The link's filter, if `key` is that filter without the topics that the link excludes.
+    label: str = ""
+    #: Whether `key` is one topic that stands for others, which no filter describes.
+    is_example: bool = False
+
+
+def current_flows(
+    topology: Topology, taken: Iterable[str] = (), static_links: Collection[str] | None = None
+) -> tuple[list[SuggestedFlow], list[SuggestedFlow]]:
+    """Return the flows with distinct keys that are not `taken`, and the flows that need a key twice. Raises `TooLarge`.
+
+    Each pair of brokers that exchanges any message under every pick is in a flow.
+    """
+    finder = _Finder(topology, static_links, is_exact=False)
+    finder.find()
+    used, reserved = set(taken), {flow.key for flow in finder.flows}
+    flows: list[SuggestedFlow] = []
+    omitted: list[SuggestedFlow] = []
+    for flow in finder.flows:
+        free: str | None = flow.key
+        if flow.key in used:
+            narrower = _narrower(flow.key, topology.syntax)
+            free = next((key for key in narrower if key not in reserved and key not in used), None)
+        if free is None:
+            omitted.append(flow)
+        else:
+            used.add(free)
+            flows.append(flow._replace(key=free))
+    return _with_demand(finder.net, flows), omitted
+
+
 class FlowEnd(NamedTuple):
     """A client at a broker, with the queue from which it reads. Without a `client`, it is the broker itself."""
 
@@ -199,48 +237,10 @@ class _Matcher:
         return [*filters.items()]
 
 
-class SuggestedFlow(NamedTuple):
-    """The topics that match `key` get from each publisher to each subscriber."""
-
-    key: str
-    publishers: tuple[int, ...]
-    subscribers: tuple[int, ...]
-    arrives_as: str | None = None
-    #: The link's filter, if `key` is that filter without the topics that the link excludes.
-    label: str = ""
-    #: Whether `key` is one topic that stands for others, which no filter describes.
-    is_example: bool = False
-
-
 def exact_flows(topology: Topology, static_links: Collection[str] | None = None) -> list[SuggestedFlow]:
     """Return the flows, each with the exact name on arrival. Their keys may repeat. Raises `TooLarge`."""
     finder = _Finder(topology, static_links, is_exact=True)
     return _with_demand(finder.net, finder.find())
-
-
-def current_flows(
-    topology: Topology, taken: Iterable[str] = (), static_links: Collection[str] | None = None
-) -> tuple[list[SuggestedFlow], list[SuggestedFlow]]:
-    """Return the flows with distinct keys that are not `taken`, and the flows that need a key twice. Raises `TooLarge`.
-
-    Each pair of brokers that exchanges any message under every pick is in a flow.
-    """
-    finder = _Finder(topology, static_links, is_exact=False)
-    finder.find()
-    used, reserved = set(taken), {flow.key for flow in finder.flows}
-    flows: list[SuggestedFlow] = []
-    omitted: list[SuggestedFlow] = []
-    for flow in finder.flows:
-        free: str | None = flow.key
-        if flow.key in used:
-            narrower = _narrower(flow.key, topology.syntax)
-            free = next((key for key in narrower if key not in reserved and key not in used), None)
-        if free is None:
-            omitted.append(flow)
-        else:
-            used.add(free)
-            flows.append(flow._replace(key=free))
-    return _with_demand(finder.net, flows), omitted
 
 
 def _with_demand(net: BridgedNetwork, flows: list[SuggestedFlow]) -> list[SuggestedFlow]:

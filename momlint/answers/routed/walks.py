@@ -35,7 +35,7 @@ from momlint.prove.routed.budgets.longest import Choices
 from momlint.prove.routed.graph.latency import Delays, followed_path, timings
 from momlint.prove.routed.next_hops.build import build
 from momlint.prove.routed.next_hops.routing import live_arc, reached_from, with_routes
-from momlint.prove.routed.uplinks.search import UplinkRoutes
+from momlint.prove.routed.uplinks.search import UplinkFaults, UplinkRoutes
 from momlint.prove.routed.uplinks.walks import Target, UplinkPath, length_of, lost_arcs
 
 if TYPE_CHECKING:
@@ -423,8 +423,6 @@ class RouteOutcomes:
     @cached_property
     def uplinks(self) -> UplinkFaults:
         """Return the paths over the other uplinks."""
-        from momlint.prove.routed.uplinks.search import UplinkFaults
-
         return UplinkFaults(self.topology, self.overlay, self.routes, self.budgeted_topics)
 
     def unsafe_uplinks(self, colour: int) -> dict[int, UplinkRoute]:

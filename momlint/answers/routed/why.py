@@ -74,6 +74,23 @@ class DeliveryExplanation:
     path: tuple[ConfigLine, ...] = ()
 
 
+def explain(
+    loaded: LoadedTopology, answers: RoutedAnswers, route: Route, scenario: Scenario, engine: Engine, seconds: float
+) -> DeliveryExplanation:
+    """Explain the usual walk of a route, and add the links that its other uplinks need. See `answer` for errors."""
+    walks, known = answers.walks_for(route, scenario), answers.of(route, scenario)
+    table = walks.table
+    colour = table.colour_of(scenario)
+    question = WhyQuery(table.topology, with_routes(table.overlay, [known.dest]), colour, known.source, known.dest)
+    result = answer(loaded, question, engine, seconds)
+    if not known.arrives or table.topology.uplinks != "one":
+        return result
+    links = walks.uplinks.needed_links(known.source, known.dest, walks.uplinks.scenario(colour))
+    needed = dict.fromkeys((*result.lines, *map(Lines(loaded, table.topology).link, links)))
+    either = tuple(group for group in result.either if needed.keys().isdisjoint(group))
+    return replace(result, lines=tuple(sorted(needed, key=_order)), either=either)
+
+
 def answer(loaded: LoadedTopology, question: WhyQuery, engine: Engine, seconds: float) -> DeliveryExplanation:
     """Explain why the message is or is not delivered.
 
@@ -101,23 +118,6 @@ def answer(loaded: LoadedTopology, question: WhyQuery, engine: Engine, seconds: 
     return DeliveryExplanation(
         arrives=False, walk=walk, end=end, lines=_fix_lines(lines, question, fix, names), either=(), way=fixed_path
     )
-
-
-def explain(
-    loaded: LoadedTopology, answers: RoutedAnswers, route: Route, scenario: Scenario, engine: Engine, seconds: float
-) -> DeliveryExplanation:
-    """Explain the usual walk of a route, and add the links that its other uplinks need. See `answer` for errors."""
-    walks, known = answers.walks_for(route, scenario), answers.of(route, scenario)
-    table = walks.table
-    colour = table.colour_of(scenario)
-    question = WhyQuery(table.topology, with_routes(table.overlay, [known.dest]), colour, known.source, known.dest)
-    result = answer(loaded, question, engine, seconds)
-    if not known.arrives or table.topology.uplinks != "one":
-        return result
-    links = walks.uplinks.needed_links(known.source, known.dest, walks.uplinks.scenario(colour))
-    needed = dict.fromkeys((*result.lines, *map(Lines(loaded, table.topology).link, links)))
-    either = tuple(group for group in result.either if needed.keys().isdisjoint(group))
-    return replace(result, lines=tuple(sorted(needed, key=_order)), either=either)
 
 
 def answers_without(answers: RoutedAnswers, links: Iterable[int]) -> RoutedAnswers:

@@ -93,7 +93,8 @@ _FROM_TO = r"\b(?:from|to): *[\"']?(?P<a>[\w./-]+)[\"']?[\s,]+(?:from|to): *[\"'
 TOPOLOGY_SWITCHES: Final = (SuggestedEdit(_FROM_TO, {r"\g<a>": r"\g<b>", r"\g<b>": r"\g<a>"}),)
 
 
-_SECTIONS: Final = (
+#: The sections of a topology file that state what must hold.
+_REQUIREMENT_SECTIONS: Final = (
     "topics",
     "publications",
     "subscriptions",
@@ -661,14 +662,14 @@ def _span(line: int, start: int, end: int) -> Span:
 
 
 def required_lines(opened: Opened) -> set[tuple[str, int]]:
-    """Return the file and the number of each such line."""
+    """Return the file and number of each line that states what must hold. An edit there changes the promise."""
     lines: set[tuple[str, int]] = set()
     for loaded in opened.topologies:
         places = [listed.place for key in KEY_OF_ROLE.values() for listed in broker_lists(loaded.checked, key).values()]
         for number, (source, document) in enumerate(loaded.documents):
             if source.file in loaded.kinds:
                 continue
-            places += [section_place(number, section) for section in _SECTIONS if document.find((section,))]
+            places += [section_place(number, section) for section in _REQUIREMENT_SECTIONS if document.find((section,))]
         for file, (start, end), _ in map(loaded.locate, places):
             lines.update((file, line) for line in range(start.line, end.line + (end.column > 1)))
     return lines

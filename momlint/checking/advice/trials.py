@@ -58,6 +58,8 @@ if TYPE_CHECKING:
     from momlint.model.topology.resolved import Topology
     from momlint.prove.bridged.reductions.topics import AffectedPart
 
+    Reopen: TypeAlias = Callable[[Unit, Workspace, Complete], Opened]
+
 
 #: The steps that stand for the fixed work of reading an input, and of checking it.
 _READING_STEPS, _CHECKING_STEPS = 1_600, 14_000
@@ -310,16 +312,6 @@ class Comparison:
             else:
                 successors.remove(successor)
         return fixed
-
-
-if TYPE_CHECKING:
-    from momlint.checking.options import Options
-    from momlint.checking.reading import Complete
-    from momlint.model.opened import Opened
-    from momlint.model.units import Unit
-    from momlint.source.workspace import Workspace
-
-    Reopen: TypeAlias = Callable[[Unit, Workspace, Complete], Opened]
 
 
 def _size(opened: Opened) -> int:

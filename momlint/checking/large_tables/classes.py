@@ -74,44 +74,6 @@ _NO_MATCH: Final[frozenset[int]] = frozenset()
 _State: TypeAlias = tuple[tuple[int, frozenset[int]], ...]
 
 
-class ClassCounts(NamedTuple):
-    """Some `CountedUnit` rows as columns. `entry_numbers` are positions in `entries`."""
-
-    units: NDArray[np.int64]
-    stems: Sequence[str | None]
-    keys: NDArray[np.uint64]
-    sizes: NDArray[np.int64]
-    entry_numbers: NDArray[np.int64]
-    entries: Sequence[frozenset[str]]
-
-    @classmethod
-    def of(cls, rows: Sequence[CountedUnit]) -> ClassCounts:
-        """Return the columns of some rows."""
-        numbers: dict[frozenset[str], int] = {}
-        entry_numbers = [numbers.setdefault(row.entries, len(numbers)) for row in rows]
-        return cls(
-            units=np.array([row.unit for row in rows], np.int64),
-            stems=[row.stem for row in rows],
-            keys=np.frombuffer(b"".join(row.key for row in rows), np.uint64).reshape(-1, 2),
-            sizes=np.array([row.size for row in rows], np.int64),
-            entry_numbers=np.array(entry_numbers, np.int64),
-            entries=[*numbers],
-        )
-
-
-class Survey(NamedTuple):
-    """What a partition knows by itself. `first` are the units of the network's rows, and are among the `anchors`."""
-
-    first: Collection[int]
-    anchors: StemsByUnit
-    classes: ClassCounts
-    #: The first unit whose stem is a filter, with that stem.
-    first_filter: tuple[int, str] | None
-    #: For MOM834: the `Anchors.suspects`, and whether a row has ``never``.
-    suspects: Mapping[str, str]
-    forbids: bool
-
-
 class Partition:
     """All rows of some stems. The constructor raises `Dependent`.
 
@@ -245,6 +207,44 @@ class Partition:
                 for position, number in units.items():
                     units[position] = self._ids[number]
         return by_table
+
+
+class ClassCounts(NamedTuple):
+    """Some `CountedUnit` rows as columns. `entry_numbers` are positions in `entries`."""
+
+    units: NDArray[np.int64]
+    stems: Sequence[str | None]
+    keys: NDArray[np.uint64]
+    sizes: NDArray[np.int64]
+    entry_numbers: NDArray[np.int64]
+    entries: Sequence[frozenset[str]]
+
+    @classmethod
+    def of(cls, rows: Sequence[CountedUnit]) -> ClassCounts:
+        """Return the columns of some rows."""
+        numbers: dict[frozenset[str], int] = {}
+        entry_numbers = [numbers.setdefault(row.entries, len(numbers)) for row in rows]
+        return cls(
+            units=np.array([row.unit for row in rows], np.int64),
+            stems=[row.stem for row in rows],
+            keys=np.frombuffer(b"".join(row.key for row in rows), np.uint64).reshape(-1, 2),
+            sizes=np.array([row.size for row in rows], np.int64),
+            entry_numbers=np.array(entry_numbers, np.int64),
+            entries=[*numbers],
+        )
+
+
+class Survey(NamedTuple):
+    """What a partition knows by itself. `first` are the units of the network's rows, and are among the `anchors`."""
+
+    first: Collection[int]
+    anchors: StemsByUnit
+    classes: ClassCounts
+    #: The first unit whose stem is a filter, with that stem.
+    first_filter: tuple[int, str] | None
+    #: For MOM834: the `Anchors.suspects`, and whether a row has ``never``.
+    suspects: Mapping[str, str]
+    forbids: bool
 
 
 def _is_filter(stem: str, syntax: Syntax) -> bool:

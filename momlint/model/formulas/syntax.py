@@ -65,6 +65,11 @@ _FOREIGN = {
 }  # fmt: skip
 
 
+def parse(text: str, logic: Logic) -> Node:
+    """Parse a formula. Raises `FormulaError`, with offsets, if it is invalid."""
+    return _Reader(text, logic).formula()
+
+
 @dataclass(frozen=True, slots=True)
 class TruthValue:
     """The formula TRUE or FALSE."""
@@ -225,11 +230,6 @@ def _path(operator: str, operand: Formula, left: Formula | None) -> Formula:
         if operator in ("EU", "AU", "U", "S") or (operator in ("V", "T") and not operand.value):
             return operand
     return TemporalOperation(operator, operand, left)
-
-
-def parse(text: str, logic: Logic) -> Node:
-    """Parse a formula. Raises `FormulaError`, with offsets, if it is invalid."""
-    return _Reader(text, logic).formula()
 
 
 class _Token(NamedTuple):

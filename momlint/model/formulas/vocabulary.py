@@ -16,6 +16,74 @@ from momlint.model.topology.takeover import Role, Takeovers, targets_of
 NORMAL = "normal"
 
 
+def names_of(topology: Topology) -> SpecVocabulary:
+    """Collect the names in a topology. To read its specifications, pass it through `with_normal_operation` first."""
+    return SpecVocabulary(
+        brokers=tuple(broker.id for broker in topology.brokers),
+        colours=tuple(colour.name for colour in topology.colours) if topology.colours_declared else (),
+        topics=tuple(
+            TopicEnds(topic.name, topic.publishers, topic.subscribers + topic.wildcard_subscribers)
+            for topic in topology.topics
+        ),
+        takeover=dict(topology.takeover),
+        addresses=tuple(broker.address for broker in topology.brokers),
+        title=topology.name,
+        bridged=topology.protocol == "relay",
+        syntax=topology.syntax,
+        internal=frozenset(number for number, broker in enumerate(topology.brokers) if broker.part_of is not None),
+        intact=_intact_colours(topology),
+    )
+
+
+class TopicEnds(NamedTuple):
+    """A topic's name and the ids of the brokers that publish and subscribe to it."""
+
+    name: str
+    publishers: tuple[int, ...]
+    subscribers: tuple[int, ...]
+
+
+class ExemptMessages(NamedTuple):
+    """The messages from some `sources` to some `dests` in some `colours`. None stands for all brokers."""
+
+    colours: frozenset[int]
+    sources: frozenset[int] | None = None
+    dests: frozenset[int] | None = None
+
+    def conditions(self) -> dict[str, list[int]]:
+        """Return the values of each variable of the path model that selects the messages."""
+        values = {"colour": self.colours, "src": self.sources, "dest": self.dests}
+        return {variable: sorted(among) for variable, among in values.items() if among is not None}
+
+
+@dataclass(frozen=True, slots=True)
+class SpecVocabulary:
+    """The names in one topology, indexed by id.
+
+    `colours` is empty if none are declared, and `intact` has those in which nothing fails. `takeover` maps a broker to
+    its failover targets in order of preference. `addresses` holds each broker's address or None. In a `bridged`
+    topology, formulas compare `topic` with filters, and have neither `dest` nor a failover model. They cannot name the
+    brokers in `internal`, which only model a step inside another broker.
+    """
+
+    brokers: tuple[str, ...]
+    colours: tuple[str, ...] = ()
+    topics: tuple[TopicEnds, ...] = ()
+    takeover: Takeovers = field(default_factory=dict)
+    addresses: tuple[str | None, ...] = ()
+    title: str = ""
+    bridged: bool = False
+    syntax: Syntax = "mqtt"
+    internal: frozenset[int] = frozenset()
+    intact: frozenset[int] = frozenset()
+    #: The messages that the formulas of the path model do not cover.
+    exempt: tuple[ExemptMessages, ...] = ()
+
+    def adopter(self, broker: int, role: Role) -> int:
+        """Return the first other broker that takes over a role from a broker, or the broker itself if there is none."""
+        return next((other for other in targets_of(self.takeover, broker, role) if other != broker), broker)
+
+
 class FailoverClient(NamedTuple):
     """A publisher or subscriber in the failover model.
 
@@ -86,55 +154,6 @@ def ends_of(names: SpecVocabulary) -> FailoverClients:
     return FailoverClients(tuple(nodes), topics)
 
 
-class TopicEnds(NamedTuple):
-    """A topic's name and the ids of the brokers that publish and subscribe to it."""
-
-    name: str
-    publishers: tuple[int, ...]
-    subscribers: tuple[int, ...]
-
-
-class ExemptMessages(NamedTuple):
-    """The messages from some `sources` to some `dests` in some `colours`. None stands for all brokers."""
-
-    colours: frozenset[int]
-    sources: frozenset[int] | None = None
-    dests: frozenset[int] | None = None
-
-    def conditions(self) -> dict[str, list[int]]:
-        """Return the values of each variable of the path model that selects the messages."""
-        values = {"colour": self.colours, "src": self.sources, "dest": self.dests}
-        return {variable: sorted(among) for variable, among in values.items() if among is not None}
-
-
-@dataclass(frozen=True, slots=True)
-class SpecVocabulary:
-    """The names in one topology, indexed by id.
-
-    `colours` is empty if none are declared, and `intact` has those in which nothing fails. `takeover` maps a broker to
-    its failover targets in order of preference. `addresses` holds each broker's address or None. In a `bridged`
-    topology, formulas compare `topic` with filters, and have neither `dest` nor a failover model. They cannot name the
-    brokers in `internal`, which only model a step inside another broker.
-    """
-
-    brokers: tuple[str, ...]
-    colours: tuple[str, ...] = ()
-    topics: tuple[TopicEnds, ...] = ()
-    takeover: Takeovers = field(default_factory=dict)
-    addresses: tuple[str | None, ...] = ()
-    title: str = ""
-    bridged: bool = False
-    syntax: Syntax = "mqtt"
-    internal: frozenset[int] = frozenset()
-    intact: frozenset[int] = frozenset()
-    #: The messages that the formulas of the path model do not cover.
-    exempt: tuple[ExemptMessages, ...] = ()
-
-    def adopter(self, broker: int, role: Role) -> int:
-        """Return the first other broker that takes over a role from a broker, or the broker itself if there is none."""
-        return next((other for other in targets_of(self.takeover, broker, role) if other != broker), broker)
-
-
 def with_normal_operation(topology: Topology) -> Topology:
     """Return a topology whose colours are the states that its specifications cover.
 
@@ -151,22 +170,3 @@ def with_normal_operation(topology: Topology) -> Topology:
 def _intact_colours(topology: Topology) -> frozenset[int]:
     colours = topology.colours if topology.colours_declared else ()
     return frozenset(number for number, colour in enumerate(colours) if not (colour.has_failures or colour.incomplete))
-
-
-def names_of(topology: Topology) -> SpecVocabulary:
-    """Collect the names in a topology. To read its specifications, pass it through `with_normal_operation` first."""
-    return SpecVocabulary(
-        brokers=tuple(broker.id for broker in topology.brokers),
-        colours=tuple(colour.name for colour in topology.colours) if topology.colours_declared else (),
-        topics=tuple(
-            TopicEnds(topic.name, topic.publishers, topic.subscribers + topic.wildcard_subscribers)
-            for topic in topology.topics
-        ),
-        takeover=dict(topology.takeover),
-        addresses=tuple(broker.address for broker in topology.brokers),
-        title=topology.name,
-        bridged=topology.protocol == "relay",
-        syntax=topology.syntax,
-        internal=frozenset(number for number, broker in enumerate(topology.brokers) if broker.part_of is not None),
-        intact=_intact_colours(topology),
-    )

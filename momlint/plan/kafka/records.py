@@ -32,33 +32,6 @@ FLOW: Final = "flow"
 ACL: Final = "ACL"
 
 
-def item_name(cluster: str, name: str) -> str:
-    """Return the name of the item for a topic or an ACL. No cluster has a slash in its name."""
-    return f"{cluster}/{name}"
-
-
-class History:
-    """The earlier items, including the retired ones. Each mapping has the name of a cluster as its key."""
-
-    def __init__(self, earlier: RecordedPlan) -> None:
-        self.topics = _by_cluster(earlier.get(TOPIC, {}))
-        self.voters: dict[str, list[str]] = {
-            name: values["voters"] for name, values in earlier.get(CLUSTER, {}).items()
-        }
-        self.acls = _by_cluster(earlier.get(ACL, {}))
-        self.servers: dict[str, dict[str, Values]] = defaultdict(dict)
-        for host, values in earlier.get(SERVER, {}).items():
-            self.servers[values["cluster"]][host] = values
-
-
-def _by_cluster(items: Mapping[str, Values]) -> dict[str, dict[str, Values]]:
-    by_cluster: dict[str, dict[str, Values]] = defaultdict(dict)
-    for key, values in items.items():
-        cluster, _, name = key.partition("/")
-        by_cluster[cluster][name] = values
-    return by_cluster
-
-
 class Replication(NamedTuple):
     """The replicas of a topic, and the number of them that a write needs."""
 
@@ -74,11 +47,6 @@ class Value(NamedTuple):
 
     setting: ProductSetting
     value: str | int
-
-
-def changed_values(values: Iterable[Value]) -> list[Value]:
-    """Return the values that differ from their defaults."""
-    return [value for value in values if str(value.value) != str(value.setting.default)]
 
 
 @dataclass(slots=True)
@@ -254,6 +222,38 @@ class KafkaPlan(NamedTuple):
 
     clusters: list[PlannedCluster]
     flows: list[PlannedFlow]
+
+
+def item_name(cluster: str, name: str) -> str:
+    """Return the name of the item for a topic or an ACL. No cluster has a slash in its name."""
+    return f"{cluster}/{name}"
+
+
+class History:
+    """The earlier items, including the retired ones. Each mapping has the name of a cluster as its key."""
+
+    def __init__(self, earlier: RecordedPlan) -> None:
+        self.topics = _by_cluster(earlier.get(TOPIC, {}))
+        self.voters: dict[str, list[str]] = {
+            name: values["voters"] for name, values in earlier.get(CLUSTER, {}).items()
+        }
+        self.acls = _by_cluster(earlier.get(ACL, {}))
+        self.servers: dict[str, dict[str, Values]] = defaultdict(dict)
+        for host, values in earlier.get(SERVER, {}).items():
+            self.servers[values["cluster"]][host] = values
+
+
+def _by_cluster(items: Mapping[str, Values]) -> dict[str, dict[str, Values]]:
+    by_cluster: dict[str, dict[str, Values]] = defaultdict(dict)
+    for key, values in items.items():
+        cluster, _, name = key.partition("/")
+        by_cluster[cluster][name] = values
+    return by_cluster
+
+
+def changed_values(values: Iterable[Value]) -> list[Value]:
+    """Return the values that differ from their defaults."""
+    return [value for value in values if str(value.value) != str(value.setting.default)]
 
 
 class InternalTopics:

@@ -88,6 +88,28 @@ class Bridge(NamedTuple):
         return len(self.remotes) > 1 and self.links[0].returns is False
 
 
+def connections_of(design: Design) -> list[list[Link]]:
+    """Return the written links of each connection."""
+    connections: dict[Hashable, list[Link]] = defaultdict(list)
+    for link in _written_links(design):
+        connections[link.connection or link.id, frozenset((link.tail, link.head))].append(link)
+    return [*connections.values()]
+
+
+def bridge_of(design: Design, links: Sequence[Link], opener: int | None = None) -> Bridge:
+    """Return the bridge for the links of a connection, at the first end that can open it. Raises `Unbridgeable`.
+
+    `opener` is the end to try first.
+    """
+    *preferred, last = sorted(_possible_openers(design, links), key=lambda end: end != opener)
+    for local in preferred:
+        try:
+            return _opened_by(design, links, local)
+        except Unbridgeable:
+            continue  # The other end may open it. If not, its reason is raised.
+    return _opened_by(design, links, last)
+
+
 class NamedBridge(NamedTuple):
     """A bridge with its `name`, which is also its client id. A clean session keeps no backlog."""
 
@@ -302,14 +324,6 @@ def unrestricted_grants(filters: Iterable[str]) -> list[Grant]:
     return [Grant("readwrite", "#"), *(Grant("readwrite", f"{level}/#") for level in reserved), Grant("read", "$SYS/#")]
 
 
-def connections_of(design: Design) -> list[list[Link]]:
-    """Return the written links of each connection."""
-    connections: dict[Hashable, list[Link]] = defaultdict(list)
-    for link in _written_links(design):
-        connections[link.connection or link.id, frozenset((link.tail, link.head))].append(link)
-    return [*connections.values()]
-
-
 def _written_links(design: Design) -> Iterator[Link]:
     """Yield each link with its written filters. A check splits a link whose sender copies a message for each filter."""
     links = design.topology.links
@@ -325,20 +339,6 @@ def _written_links(design: Design) -> Iterator[Link]:
             yield with_renaming_order(replace(link, filters=tuple(filters), one_way=not entry.between), "mosquitto")
         elif count:
             yield link
-
-
-def bridge_of(design: Design, links: Sequence[Link], opener: int | None = None) -> Bridge:
-    """Return the bridge for the links of a connection, at the first end that can open it. Raises `Unbridgeable`.
-
-    `opener` is the end to try first.
-    """
-    *preferred, last = sorted(_possible_openers(design, links), key=lambda end: end != opener)
-    for local in preferred:
-        try:
-            return _opened_by(design, links, local)
-        except Unbridgeable:
-            continue  # The other end may open it. If not, its reason is raised.
-    return _opened_by(design, links, last)
 
 
 def _possible_openers(design: Design, links: Sequence[Link]) -> list[int]:

@@ -46,6 +46,34 @@ OLD_SESSIONS: Final = "anonymous sessions"
 _EXTERNAL: Final = "external "
 
 
+class Sessions(NamedTuple):
+    """The ids of the links that need QoS 1, and of those among them that need a clean session."""
+
+    with_qos: set[str]
+    clean: set[str]
+    #: The brokers that hold a backlog, or the session of a durable subscriber.
+    persistent: set[int]
+
+
+def sessions_of(design: Design) -> Sessions:
+    """Return what the ``durable`` links and entries of a design need. Raises `TooLarge`."""
+    net, links = design.net, design.topology.links
+    durable = [ends for ends in design.routes if ends.requirement.topic.durable]
+    queueing = {number for number, link in enumerate(links) if link.durable}
+    feeding: set[int] = set()
+    if _may_feed(net):
+        for _, hops in hops_of(design.outcomes, durable):
+            feeding.update(_before_durable_links(net, hops))
+    persistent = {sender for sender, _, number in possible_steps(net) if number in queueing}
+    persistent.update(broker for ends in durable for broker in ends.subscribers)
+    return Sessions(
+        with_qos={links[number].shown_id for number in queueing | feeding},
+        # With QoS 1, such a link would get a backlog, and the proof about its failover assumes none.
+        clean={links[number].shown_id for number in feeding if links[number].alternatives},
+        persistent={broker for broker in persistent if not design.topology.brokers[broker].external},
+    )
+
+
 class DurableRoute(NamedTuple):
     """A ``durable`` entry. Its ends are values of `Session.host`."""
 
@@ -330,34 +358,6 @@ def session_host(server: Server) -> str:
 def external_host(address: str) -> str:
     """Return the `Session.host` of an external ``host:port``."""
     return _EXTERNAL + address.rpartition(":")[0]
-
-
-class Sessions(NamedTuple):
-    """The ids of the links that need QoS 1, and of those among them that need a clean session."""
-
-    with_qos: set[str]
-    clean: set[str]
-    #: The brokers that hold a backlog, or the session of a durable subscriber.
-    persistent: set[int]
-
-
-def sessions_of(design: Design) -> Sessions:
-    """Return what the ``durable`` links and entries of a design need. Raises `TooLarge`."""
-    net, links = design.net, design.topology.links
-    durable = [ends for ends in design.routes if ends.requirement.topic.durable]
-    queueing = {number for number, link in enumerate(links) if link.durable}
-    feeding: set[int] = set()
-    if _may_feed(net):
-        for _, hops in hops_of(design.outcomes, durable):
-            feeding.update(_before_durable_links(net, hops))
-    persistent = {sender for sender, _, number in possible_steps(net) if number in queueing}
-    persistent.update(broker for ends in durable for broker in ends.subscribers)
-    return Sessions(
-        with_qos={links[number].shown_id for number in queueing | feeding},
-        # With QoS 1, such a link would get a backlog, and the proof about its failover assumes none.
-        clean={links[number].shown_id for number in feeding if links[number].alternatives},
-        persistent={broker for broker in persistent if not design.topology.brokers[broker].external},
-    )
 
 
 def _may_feed(net: BridgedNetwork) -> bool:

@@ -35,6 +35,63 @@ DELIVERIES: Final = f"{_DELIVER_PREFIX}.>"
 _SOURCE_REPLIES: Final = "$JSC.R.>"
 
 
+class Direction(NamedTuple):
+    """The subjects that cross a connection in one direction. If `allowed` is None, all but the `denied` ones do."""
+
+    allowed: tuple[str, ...] | None = None
+    denied: tuple[str, ...] = ()
+
+
+@dataclass(eq=False, frozen=True, slots=True)
+class Connection:
+    """A leaf connection from the broker `leaf` to the first of some `hubs` that works."""
+
+    name: str
+    leaf: int
+    hubs: tuple[int, ...]
+    #: From the leaf node to the hub, and back.
+    up: Direction
+    down: Direction
+    #: The indices of its links in `Topology.links`.
+    links: tuple[int, ...]
+
+    @property
+    def has_allow_list(self) -> bool:
+        """Return whether some direction passes only the listed subjects."""
+        return self.up.allowed is not None or self.down.allowed is not None
+
+
+def connections_of(topology: Topology, superclusters: Sequence[int]) -> list[Connection]:
+    """Return the leaf connections. `superclusters` has a number for each broker, which is equal within one."""
+    by_ends: dict[frozenset[int], list[int]] = defaultdict(list)
+    for number, link in enumerate(topology.links):
+        # A link that needs other wires only stands for a path through a leaf cluster.
+        if link.kind in (None, "leaf") and not link.wiring.needs:
+            by_ends[frozenset((link.tail, link.head))].append(number)
+    firsts = [topology.links[numbers[0]] for numbers in by_ends.values()]
+    depths = _depths(topology, firsts, superclusters) if any(_hub_of(link) is None for link in firsts) else {}
+    connections = []
+    for numbers in by_ends.values():
+        links = [topology.links[number] for number in numbers]
+        first = links[0]
+        hub = next((end for end in map(_hub_of, links) if end is not None), None)
+        if hub is None:
+            hub = min(first.head, first.tail, key=lambda end: depths[superclusters[end]])
+        leaf = first.tail if hub == first.head else first.head
+        standbys = [standby for link in links for standby in dict(link.alternatives).get(hub, ())]
+        connections.append(
+            Connection(
+                name=first.shown_id if first.kind or len(links) == 1 else first.connection or first.id,
+                leaf=leaf,
+                hubs=tuple(dict.fromkeys((hub, *standbys))),
+                up=_direction_from(leaf, links),
+                down=_direction_from(hub, links),
+                links=tuple(numbers),
+            )
+        )
+    return connections
+
+
 class Grant(NamedTuple):
     """Some subjects of a permission, and a phrase that says what needs them."""
 
@@ -165,64 +222,7 @@ class Permissions:
         return any(not (covers(text, subject, "nats") or covers(subject, text, "nats")) for text in overlapping)
 
 
-class Direction(NamedTuple):
-    """The subjects that cross a connection in one direction. If `allowed` is None, all but the `denied` ones do."""
-
-    allowed: tuple[str, ...] | None = None
-    denied: tuple[str, ...] = ()
-
-
 _CLOSED: Final = Direction(())
-
-
-@dataclass(eq=False, frozen=True, slots=True)
-class Connection:
-    """A leaf connection from the broker `leaf` to the first of some `hubs` that works."""
-
-    name: str
-    leaf: int
-    hubs: tuple[int, ...]
-    #: From the leaf node to the hub, and back.
-    up: Direction
-    down: Direction
-    #: The indices of its links in `Topology.links`.
-    links: tuple[int, ...]
-
-    @property
-    def has_allow_list(self) -> bool:
-        """Return whether some direction passes only the listed subjects."""
-        return self.up.allowed is not None or self.down.allowed is not None
-
-
-def connections_of(topology: Topology, superclusters: Sequence[int]) -> list[Connection]:
-    """Return the leaf connections. `superclusters` has a number for each broker, which is equal within one."""
-    by_ends: dict[frozenset[int], list[int]] = defaultdict(list)
-    for number, link in enumerate(topology.links):
-        # A link that needs other wires only stands for a path through a leaf cluster.
-        if link.kind in (None, "leaf") and not link.wiring.needs:
-            by_ends[frozenset((link.tail, link.head))].append(number)
-    firsts = [topology.links[numbers[0]] for numbers in by_ends.values()]
-    depths = _depths(topology, firsts, superclusters) if any(_hub_of(link) is None for link in firsts) else {}
-    connections = []
-    for numbers in by_ends.values():
-        links = [topology.links[number] for number in numbers]
-        first = links[0]
-        hub = next((end for end in map(_hub_of, links) if end is not None), None)
-        if hub is None:
-            hub = min(first.head, first.tail, key=lambda end: depths[superclusters[end]])
-        leaf = first.tail if hub == first.head else first.head
-        standbys = [standby for link in links for standby in dict(link.alternatives).get(hub, ())]
-        connections.append(
-            Connection(
-                name=first.shown_id if first.kind or len(links) == 1 else first.connection or first.id,
-                leaf=leaf,
-                hubs=tuple(dict.fromkeys((hub, *standbys))),
-                up=_direction_from(leaf, links),
-                down=_direction_from(hub, links),
-                links=tuple(numbers),
-            )
-        )
-    return connections
 
 
 def _hub_of(link: Link) -> int | None:

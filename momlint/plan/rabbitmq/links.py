@@ -31,78 +31,6 @@ from momlint.plan.design import Design
 from momlint.prove.bridged.stores.routes import RouteEnds
 
 
-@dataclass(slots=True)
-class SubscriberQueue:
-    """The queue for one topic or filter at a broker. The entry at `place` needs it."""
-
-    broker: int
-    filter: str
-    place: Place
-    replicas: int = 1
-    #: Whether an entry states them.
-    has_stated_replicas: bool = False
-    is_durable: bool = False
-    #: Whether its subscribers come only after a ``takeover``.
-    is_standby: bool = True
-
-
-class Queues:
-    """The queues that the routes of a design need."""
-
-    def __init__(self, design: Design) -> None:
-        self._finder = design.finder
-        self._of_subscribers: dict[tuple[int, str], SubscriberQueue] = {}
-        #: The topics that leave each broker, with the replicas that they need there.
-        self.sent: dict[int, dict[str, int]] = defaultdict(dict)
-        for ends in design.routes:
-            self._add_subscribers(ends)
-            self._add_senders(ends)
-
-    @property
-    def of_subscribers(self) -> list[SubscriberQueue]:
-        """Return the queues of the subscribers, including those at their ``takeover`` targets."""
-        return [*self._of_subscribers.values()]
-
-    def link_replicas(self, sender: int) -> int:
-        """Return the replicas of each link's queue at a broker. All topics of a link share that queue."""
-        return max(self.sent.get(sender, {}).values(), default=1)
-
-    def is_replicated_at(self, broker: int) -> bool:
-        """Return whether a broker has a quorum queue."""
-        return broker in self._with_replicas or self.link_replicas(broker) > 1
-
-    @cached_property
-    def _with_replicas(self) -> set[int]:
-        return {queue.broker for queue in self.of_subscribers if queue.replicas > 1}
-
-    def _add_subscribers(self, ends: RouteEnds) -> None:
-        topic, subscribed = ends.requirement.topic, ends.subscribed_filter
-        for broker in ends.subscribers:
-            if (broker, subscribed) not in self._of_subscribers:
-                self._of_subscribers[broker, subscribed] = SubscriberQueue(broker, subscribed, topic.place)
-            queue = self._of_subscribers[broker, subscribed]
-            queue.replicas = max(queue.replicas, self._replicas(ends, broker))
-            queue.has_stated_replicas |= topic.replicas is not None
-            queue.is_durable |= topic.durable
-            queue.is_standby &= broker in ends.subscriber_standbys
-
-    def _add_senders(self, ends: RouteEnds) -> None:
-        if not self._finder.stores.are_designed:
-            return
-        subscribers = {*ends.subscribers}
-        for broker in {*ends.publishers, *self._finder.between(ends), *subscribers}:
-            # A subscriber's cluster may lie on the way to another subscriber.
-            if len(subscribers) > 1 or broker not in subscribers:
-                sent = self.sent[broker]
-                sent[ends.filter] = max(sent.get(ends.filter, 1), self._replicas(ends, broker))
-
-    def _replicas(self, ends: RouteEnds, broker: int) -> int:
-        if not self._finder.stores.are_designed:
-            return 1
-        stores = self._finder.stores.of_entry(ends.requirement, broker)
-        return max((held.store.copies or 1 for held in stores), default=1)
-
-
 class Destination(NamedTuple):
     """Where a link publishes. Without an `exchange` or a `key`, a message keeps its own."""
 
@@ -178,6 +106,144 @@ class PlannedLink(NamedTuple):
         """Return whether it federates only a part of some exchange."""
         selections = (selection for feed in self.content.feeds for selection in feed.selections)
         return not self.is_shovel and not all(selection.is_whole for selection in selections)
+
+
+def planned_links(design: Design, exchanges: Exchanges) -> Iterator[PlannedLink]:
+    """Yield each direction of each link. Links with equal ``topics`` share their feeds. Raises `TooLarge`."""
+    topology = design.topology
+    known: dict[Hashable, Feeds] = {}
+    queue_topics = [f"{DEFAULT_EXCHANGE}.{queue}" for queue in exchanges.queues]
+    reached = {(broker, topic) for broker, topic, _ in reached_queues(topology)}
+    for arc in design.net.arcs:
+        link = topology.links[arc.link]
+        is_shovel = link.kind == "shovel" or (link.kind is None and link.unguarded)
+        filters = filters_of(link, "amqp")
+        spelling = is_shovel, *((entry.filter, entry.deny, entry.strip, entry.add, entry.to) for entry in filters)
+        if spelling not in known:
+            try:
+                known[spelling] = feeds_of(filters, exchanges, is_shovel=is_shovel)
+            except TooMany as error:
+                raise TooLarge from error
+        standbys = dict(link.alternatives)
+        sources = tuple(dict.fromkeys((arc.tail, *standbys.get(arc.tail, ()))))
+        targets = tuple(dict.fromkeys((arc.head, *standbys.get(arc.head, ()))))
+        content = known[spelling]
+        if exchanges.queues:
+            # A wildcard needs no shovel for a queue that gets no messages at the source.
+            read = {topic for topic in queue_topics if any((source, topic) in reached for source in sources)}
+            read.update(entry.filter for entry in filters)
+            feeds = (feed for feed in content.feeds if not feed.queue or f"{DEFAULT_EXCHANGE}.{feed.queue}" in read)
+            content = content._replace(feeds=tuple(feeds))
+        pushes = is_shovel and not topology.brokers[arc.tail].external
+        yield PlannedLink(
+            link=link,
+            is_shovel=is_shovel,
+            sources=sources,
+            targets=targets,
+            owner=arc.tail if pushes else arc.head,
+            content=content,
+            max_hops=arc.max_hops or FEDERATION_HOPS,
+            limits=_limits(link, topology.brokers[arc.tail].id),
+        )
+
+
+def feeds_of(filters: Sequence[LinkFilter], exchanges: Exchanges, *, is_shovel: bool) -> Feeds:
+    """Return the feeds of a link with some filters. Raises `TooMany`."""
+    # The keys that the earlier filters have taken from each exchange. A denied key has no destination.
+    taken: dict[str, list[tuple[Words, Destination | None]]] = defaultdict(list)
+    selections: dict[Destination, dict[str, Selection]] = defaultdict(dict)
+    of_queues, rewriting, interleaved = [], [], []
+    for position, entry in enumerate(filters):
+        for address in exchanges.matching(entry.filter):
+            earlier = taken[address.exchange]
+            if covered(address.key, [key for key, _ in earlier]):
+                continue
+            destination = None if entry.deny else _destination(entry, address, is_shovel=is_shovel)
+            exceptions = [key for key, other in earlier if other != destination and may_meet([key], [address.key])]
+            earlier.append((address.key, destination))
+            if destination is None:
+                if not entry.deny:
+                    rewriting.append(position)
+            elif address.queue is not None:
+                of_queues.append(Feed(destination, queue=address.queue))
+            else:
+                selection = selections[destination].setdefault(address.exchange, Selection(address.exchange))
+                if not _add(selection, address.key, exceptions):
+                    interleaved.append(position)
+    of_exchanges = [Feed(destination, tuple(chosen.values())) for destination, chosen in selections.items()]
+    return Feeds((*of_exchanges, *of_queues), tuple(dict.fromkeys(rewriting)), tuple(dict.fromkeys(interleaved)))
+
+
+@dataclass(slots=True)
+class SubscriberQueue:
+    """The queue for one topic or filter at a broker. The entry at `place` needs it."""
+
+    broker: int
+    filter: str
+    place: Place
+    replicas: int = 1
+    #: Whether an entry states them.
+    has_stated_replicas: bool = False
+    is_durable: bool = False
+    #: Whether its subscribers come only after a ``takeover``.
+    is_standby: bool = True
+
+
+class Queues:
+    """The queues that the routes of a design need."""
+
+    def __init__(self, design: Design) -> None:
+        self._finder = design.finder
+        self._of_subscribers: dict[tuple[int, str], SubscriberQueue] = {}
+        #: The topics that leave each broker, with the replicas that they need there.
+        self.sent: dict[int, dict[str, int]] = defaultdict(dict)
+        for ends in design.routes:
+            self._add_subscribers(ends)
+            self._add_senders(ends)
+
+    @property
+    def of_subscribers(self) -> list[SubscriberQueue]:
+        """Return the queues of the subscribers, including those at their ``takeover`` targets."""
+        return [*self._of_subscribers.values()]
+
+    def link_replicas(self, sender: int) -> int:
+        """Return the replicas of each link's queue at a broker. All topics of a link share that queue."""
+        return max(self.sent.get(sender, {}).values(), default=1)
+
+    def is_replicated_at(self, broker: int) -> bool:
+        """Return whether a broker has a quorum queue."""
+        return broker in self._with_replicas or self.link_replicas(broker) > 1
+
+    @cached_property
+    def _with_replicas(self) -> set[int]:
+        return {queue.broker for queue in self.of_subscribers if queue.replicas > 1}
+
+    def _add_subscribers(self, ends: RouteEnds) -> None:
+        topic, subscribed = ends.requirement.topic, ends.subscribed_filter
+        for broker in ends.subscribers:
+            if (broker, subscribed) not in self._of_subscribers:
+                self._of_subscribers[broker, subscribed] = SubscriberQueue(broker, subscribed, topic.place)
+            queue = self._of_subscribers[broker, subscribed]
+            queue.replicas = max(queue.replicas, self._replicas(ends, broker))
+            queue.has_stated_replicas |= topic.replicas is not None
+            queue.is_durable |= topic.durable
+            queue.is_standby &= broker in ends.subscriber_standbys
+
+    def _add_senders(self, ends: RouteEnds) -> None:
+        if not self._finder.stores.are_designed:
+            return
+        subscribers = {*ends.subscribers}
+        for broker in {*ends.publishers, *self._finder.between(ends), *subscribers}:
+            # A subscriber's cluster may lie on the way to another subscriber.
+            if len(subscribers) > 1 or broker not in subscribers:
+                sent = self.sent[broker]
+                sent[ends.filter] = max(sent.get(ends.filter, 1), self._replicas(ends, broker))
+
+    def _replicas(self, ends: RouteEnds, broker: int) -> int:
+        if not self._finder.stores.are_designed:
+            return 1
+        stores = self._finder.stores.of_entry(ends.requirement, broker)
+        return max((held.store.copies or 1 for held in stores), default=1)
 
 
 class Passage(NamedTuple):
@@ -285,45 +351,6 @@ def _reached(leaving: Mapping[str, Sequence[Hop]], starts: Mapping[str, int], av
     return counts
 
 
-def planned_links(design: Design, exchanges: Exchanges) -> Iterator[PlannedLink]:
-    """Yield each direction of each link. Links with equal ``topics`` share their feeds. Raises `TooLarge`."""
-    topology = design.topology
-    known: dict[Hashable, Feeds] = {}
-    queue_topics = [f"{DEFAULT_EXCHANGE}.{queue}" for queue in exchanges.queues]
-    reached = {(broker, topic) for broker, topic, _ in reached_queues(topology)}
-    for arc in design.net.arcs:
-        link = topology.links[arc.link]
-        is_shovel = link.kind == "shovel" or (link.kind is None and link.unguarded)
-        filters = filters_of(link, "amqp")
-        spelling = is_shovel, *((entry.filter, entry.deny, entry.strip, entry.add, entry.to) for entry in filters)
-        if spelling not in known:
-            try:
-                known[spelling] = feeds_of(filters, exchanges, is_shovel=is_shovel)
-            except TooMany as error:
-                raise TooLarge from error
-        standbys = dict(link.alternatives)
-        sources = tuple(dict.fromkeys((arc.tail, *standbys.get(arc.tail, ()))))
-        targets = tuple(dict.fromkeys((arc.head, *standbys.get(arc.head, ()))))
-        content = known[spelling]
-        if exchanges.queues:
-            # A wildcard needs no shovel for a queue that gets no messages at the source.
-            read = {topic for topic in queue_topics if any((source, topic) in reached for source in sources)}
-            read.update(entry.filter for entry in filters)
-            feeds = (feed for feed in content.feeds if not feed.queue or f"{DEFAULT_EXCHANGE}.{feed.queue}" in read)
-            content = content._replace(feeds=tuple(feeds))
-        pushes = is_shovel and not topology.brokers[arc.tail].external
-        yield PlannedLink(
-            link=link,
-            is_shovel=is_shovel,
-            sources=sources,
-            targets=targets,
-            owner=arc.tail if pushes else arc.head,
-            content=content,
-            max_hops=arc.max_hops or FEDERATION_HOPS,
-            limits=_limits(link, topology.brokers[arc.tail].id),
-        )
-
-
 def _limits(link: Link, sender: str) -> dict[str, int]:
     """Return the limits that ``backlog`` states. A queue has no other."""
     backlog = link.backlog_from(sender)
@@ -338,33 +365,6 @@ def _limits(link: Link, sender: str) -> dict[str, int]:
 
 
 UNCHANGED: Final = Destination()
-
-
-def feeds_of(filters: Sequence[LinkFilter], exchanges: Exchanges, *, is_shovel: bool) -> Feeds:
-    """Return the feeds of a link with some filters. Raises `TooMany`."""
-    # The keys that the earlier filters have taken from each exchange. A denied key has no destination.
-    taken: dict[str, list[tuple[Words, Destination | None]]] = defaultdict(list)
-    selections: dict[Destination, dict[str, Selection]] = defaultdict(dict)
-    of_queues, rewriting, interleaved = [], [], []
-    for position, entry in enumerate(filters):
-        for address in exchanges.matching(entry.filter):
-            earlier = taken[address.exchange]
-            if covered(address.key, [key for key, _ in earlier]):
-                continue
-            destination = None if entry.deny else _destination(entry, address, is_shovel=is_shovel)
-            exceptions = [key for key, other in earlier if other != destination and may_meet([key], [address.key])]
-            earlier.append((address.key, destination))
-            if destination is None:
-                if not entry.deny:
-                    rewriting.append(position)
-            elif address.queue is not None:
-                of_queues.append(Feed(destination, queue=address.queue))
-            else:
-                selection = selections[destination].setdefault(address.exchange, Selection(address.exchange))
-                if not _add(selection, address.key, exceptions):
-                    interleaved.append(position)
-    of_exchanges = [Feed(destination, tuple(chosen.values())) for destination, chosen in selections.items()]
-    return Feeds((*of_exchanges, *of_queues), tuple(dict.fromkeys(rewriting)), tuple(dict.fromkeys(interleaved)))
 
 
 def _add(selection: Selection, key: Words, exceptions: Sequence[Words]) -> bool:

@@ -30,19 +30,69 @@ ERLANG_PATTERN_BYTES: Final = 20_000
 _REGEX_SIGNS: Final = re.compile(r"[\\^$.|?*+()\[\]{}]")
 
 
-def item_name(*parts: str) -> str:
-    """Return the name of an item. Its first part is the broker."""
-    return "/".join(part.replace("%", "%25").replace("/", "%2F") for part in parts)
+class Exchange(NamedTuple):
+    """A durable topic exchange. Only bindings lead to an internal one. The entry at `place` needs it."""
+
+    place: Place
+    is_internal: bool = False
+    #: The exchange that gets the messages which match no binding.
+    alternate: str | None = None
 
 
-def name_parts(name: str) -> list[str]:
-    """Return the parts of an item's name."""
-    return [*map(unquote, name.split("/"))]
+class Queue(NamedTuple):
+    """A durable queue. A classic one has one replica."""
+
+    place: Place
+    replicas: int
+    is_quorum: bool
 
 
-def topics_overlap(topics: Iterable[str], others: Iterable[str]) -> bool:
-    """Return whether some message may match a topic or filter of each collection."""
-    return may_meet(map(words_of, topics), [*map(words_of, others)])
+class Binding(NamedTuple):
+    """A binding from an exchange to a queue or to another exchange."""
+
+    source: str
+    destination_type: Literal["queue", "exchange"]
+    destination: str
+    routing_key: str
+
+
+class Policy(NamedTuple):
+    """A policy for the one exchange or queue that is called `target`."""
+
+    apply_to: Literal["exchanges", "queues"]
+    target: str
+    definition: Mapping[str, object]
+
+    @property
+    def pattern(self) -> str:
+        """Return the regular expression that matches only the target."""
+        return f"^{escaped(self.target)}$"
+
+
+class Uris(NamedTuple):
+    """A placeholder for the URIs of all nodes of `brokers`. If that is empty, it means the local broker."""
+
+    brokers: Sequence[int] = ()
+
+
+class Parameter(NamedTuple):
+    """The keys of a shovel or an upstream, with the id and the login of its link."""
+
+    link: str
+    login: Login
+    value: Mapping[str, object]
+
+
+@dataclass(slots=True)
+class LinkRights:
+    """The names on which a link's login has each permission, at a broker that it dials."""
+
+    place: Place
+    #: Whether the link runs at an external broker, whose owner needs its certificate.
+    is_handed_over: bool
+    configure: set[str] = field(default_factory=set)
+    write: set[str] = field(default_factory=set)
+    read: set[str] = field(default_factory=set)
 
 
 class QueueUse(NamedTuple):
@@ -67,6 +117,58 @@ class QueueUse(NamedTuple):
     def is_for_link(self) -> bool:
         """Return whether the plan has added it for a link."""
         return self.reader in ("shovel", "federation")
+
+
+@dataclass(slots=True)
+class Definitions:
+    """The objects of one broker's virtual host, by name. `name` is its ``cluster_name``."""
+
+    name: str
+    #: The most bytes that all its nodes allow in a permission.
+    longest_permission: int = ERLANG_PATTERN_BYTES
+    plugins: set[str] = field(default_factory=set)
+    #: The links of other brokers that log in here.
+    link_rights: dict[Login, LinkRights] = field(default_factory=dict)
+    #: The use of each of `queues` and `federation_queues`.
+    uses: dict[str, QueueUse] = field(default_factory=dict)
+    #: The names of the queues and internal exchanges that links have had here. They stay on the broker.
+    earlier_link_objects: set[str] = field(default_factory=set)
+    #: The queues that federation links declare here, and the replicas of all.
+    federation_queues: dict[str, Queue] = field(default_factory=dict)
+    federation_replicas: int = 1
+    exchanges: dict[str, Exchange] = field(default_factory=dict)
+    queues: dict[str, Queue] = field(default_factory=dict)
+    bindings: dict[Binding, None] = field(default_factory=dict)
+    policies: dict[str, Policy] = field(default_factory=dict)
+    upstreams: dict[str, Parameter] = field(default_factory=dict)
+    upstream_sets: dict[str, list[str]] = field(default_factory=dict)
+    shovels: dict[str, Parameter] = field(default_factory=dict)
+
+    @property
+    def shovel_queues(self) -> set[str]:
+        """Return the queues that the plan adds for shovels. No topic names them."""
+        return {name for name, use in self.uses.items() if use.reader == "shovel"}
+
+    def add_queue(self, name: str, queue: Queue) -> None:
+        """Declare a queue. Of several declarations, the one with the most replicas counts."""
+        known = self.queues.get(name, queue)
+        self.queues[name] = Queue(known.place, max(known.replicas, queue.replicas), known.is_quorum or queue.is_quorum)
+        self.uses.setdefault(name, QueueUse("named"))
+
+
+def item_name(*parts: str) -> str:
+    """Return the name of an item. Its first part is the broker."""
+    return "/".join(part.replace("%", "%25").replace("/", "%2F") for part in parts)
+
+
+def name_parts(name: str) -> list[str]:
+    """Return the parts of an item's name."""
+    return [*map(unquote, name.split("/"))]
+
+
+def topics_overlap(topics: Iterable[str], others: Iterable[str]) -> bool:
+    """Return whether some message may match a topic or filter of each collection."""
+    return may_meet(map(words_of, topics), [*map(words_of, others)])
 
 
 class EarlierQueue(NamedTuple):
@@ -196,108 +298,6 @@ def earlier_brokers(earlier: RecordedPlan) -> dict[str, EarlierBroker]:
     for broker, name in map(name_parts, earlier.get(PLUGIN, {})):
         brokers[broker].plugins.add(name)
     return brokers
-
-
-class Exchange(NamedTuple):
-    """A durable topic exchange. Only bindings lead to an internal one. The entry at `place` needs it."""
-
-    place: Place
-    is_internal: bool = False
-    #: The exchange that gets the messages which match no binding.
-    alternate: str | None = None
-
-
-class Queue(NamedTuple):
-    """A durable queue. A classic one has one replica."""
-
-    place: Place
-    replicas: int
-    is_quorum: bool
-
-
-class Binding(NamedTuple):
-    """A binding from an exchange to a queue or to another exchange."""
-
-    source: str
-    destination_type: Literal["queue", "exchange"]
-    destination: str
-    routing_key: str
-
-
-class Policy(NamedTuple):
-    """A policy for the one exchange or queue that is called `target`."""
-
-    apply_to: Literal["exchanges", "queues"]
-    target: str
-    definition: Mapping[str, object]
-
-    @property
-    def pattern(self) -> str:
-        """Return the regular expression that matches only the target."""
-        return f"^{escaped(self.target)}$"
-
-
-class Uris(NamedTuple):
-    """A placeholder for the URIs of all nodes of `brokers`. If that is empty, it means the local broker."""
-
-    brokers: Sequence[int] = ()
-
-
-class Parameter(NamedTuple):
-    """The keys of a shovel or an upstream, with the id and the login of its link."""
-
-    link: str
-    login: Login
-    value: Mapping[str, object]
-
-
-@dataclass(slots=True)
-class LinkRights:
-    """The names on which a link's login has each permission, at a broker that it dials."""
-
-    place: Place
-    #: Whether the link runs at an external broker, whose owner needs its certificate.
-    is_handed_over: bool
-    configure: set[str] = field(default_factory=set)
-    write: set[str] = field(default_factory=set)
-    read: set[str] = field(default_factory=set)
-
-
-@dataclass(slots=True)
-class Definitions:
-    """The objects of one broker's virtual host, by name. `name` is its ``cluster_name``."""
-
-    name: str
-    #: The most bytes that all its nodes allow in a permission.
-    longest_permission: int = ERLANG_PATTERN_BYTES
-    plugins: set[str] = field(default_factory=set)
-    #: The links of other brokers that log in here.
-    link_rights: dict[Login, LinkRights] = field(default_factory=dict)
-    #: The use of each of `queues` and `federation_queues`.
-    uses: dict[str, QueueUse] = field(default_factory=dict)
-    #: The names of the queues and internal exchanges that links have had here. They stay on the broker.
-    earlier_link_objects: set[str] = field(default_factory=set)
-    #: The queues that federation links declare here, and the replicas of all.
-    federation_queues: dict[str, Queue] = field(default_factory=dict)
-    federation_replicas: int = 1
-    exchanges: dict[str, Exchange] = field(default_factory=dict)
-    queues: dict[str, Queue] = field(default_factory=dict)
-    bindings: dict[Binding, None] = field(default_factory=dict)
-    policies: dict[str, Policy] = field(default_factory=dict)
-    upstreams: dict[str, Parameter] = field(default_factory=dict)
-    upstream_sets: dict[str, list[str]] = field(default_factory=dict)
-    shovels: dict[str, Parameter] = field(default_factory=dict)
-
-    @property
-    def shovel_queues(self) -> set[str]:
-        """Return the queues that the plan adds for shovels. No topic names them."""
-        return {name for name, use in self.uses.items() if use.reader == "shovel"}
-
-    def add_queue(self, name: str, queue: Queue) -> None:
-        """Declare a queue. Of several declarations, the one with the most replicas counts."""
-        known = self.queues.get(name, queue)
-        self.queues[name] = Queue(known.place, max(known.replicas, queue.replicas), known.is_quorum or queue.is_quorum)
-        self.uses.setdefault(name, QueueUse("named"))
 
 
 def escaped(name: str) -> str:

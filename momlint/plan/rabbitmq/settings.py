@@ -45,6 +45,62 @@ _LONGEST_NAME: Final = 255
 _TEMPLATE_MARK: Final = re.compile(r"\$[{(A-Za-z_]|\{[{%]|<%|%[{(]")
 
 
+def forwarding_needs(design: Design) -> tuple[list[Setting], set[str]]:
+    """Return the settings that the links need to carry their ``topics``, and the assumptions of the proof."""
+    if not design.topology.syntax_facts.has_exchanges:
+        return [], set()
+    links = _links(design)
+    federations = [planned for planned in links if not planned.is_shovel]
+    settings = []
+    if ends := {broker for planned in federations for broker in (*planned.sources, *planned.targets)}:
+        names = tuple(design.net.names[end] for end in ends)
+        settings += facts.ENABLE_FEDERATION.needed(SettingScope("broker", names), "")
+    if filtered := tuple(planned.link.id for planned in federations if planned.needs_filter):
+        settings += facts.UPSTREAM_EXCHANGE.needed(SettingScope("link", filtered), facts.FILTERING_EXCHANGE)
+    conditions = set()
+    if any(planned.content.rewriting for planned in links):
+        conditions.add("connector-changes-keys")
+    if federations and _promises_to_reconnect(design.topology):
+        conditions.add("steady-bindings")
+    return settings, conditions
+
+
+def storage_settings(design: Design) -> Iterator[Setting]:
+    """Yield the settings that clusters and ``durable`` topics need."""
+    links = _links(design)
+    queues = Queues(design)
+    has_durable_topic = any(queue.is_durable for queue in queues.of_subscribers)
+    for planned in links:
+        yield from _uri_settings(design, planned)
+        yield from _link_settings(planned, queues, has_durable_topic=has_durable_topic)
+    federating = {source for planned in links if not planned.is_shovel for source in planned.sources}
+    shovelling = {source for planned in links if planned.is_shovel for source in planned.sources}
+    names = design.net.names
+    # The replicas that the upstreams of federation links give every quorum queue.
+    default_sizes: dict[int, int] = {}
+    for broker in federating:
+        replicas, scope = queues.link_replicas(broker), SettingScope("broker", (names[broker],))
+        if replicas > 1:
+            yield from facts.RECONCILIATION.needed(scope, "true")
+            for setting in facts.CLUSTER_QUEUE_SIZE.needed(scope, replicas):
+                default_sizes[broker] = replicas
+                yield setting
+    replicated: dict[tuple[int, int], list[str]] = defaultdict(list)
+    for broker in shovelling:
+        for topic, replicas in queues.sent.get(broker, {}).items():
+            replicated[broker, replicas].append(topic)
+    for queue in queues.of_subscribers:
+        replicated[queue.broker, queue.replicas].append(queue.filter)
+        if queue.is_durable and queue.replicas == 1:
+            scope = SettingScope("queue", (queue.filter,), (names[queue.broker],))
+            yield from facts.QUEUE_DURABILITY.needed(scope, "true")
+    for (broker, replicas), topics in replicated.items():
+        if replicas > 1:
+            scope = SettingScope("queue", tuple(topics), (names[broker],))
+            yield from facts.QUEUE_TYPE.needed(scope, "quorum")
+            yield from facts.QUEUE_SIZE.needed(scope, replicas, stated=default_sizes.get(broker))
+
+
 def link_refusals(design: Design, planned: PlannedLink) -> list[Refusal]:
     """Return the refusals of one direction of a link."""
     link = planned.link
@@ -360,26 +416,6 @@ def _parameter_refusals(definitions: Definitions, servers: Sequence[Server]) -> 
             yield Refusal(server.place.key, reason, "lower its `max_hops`")
 
 
-def forwarding_needs(design: Design) -> tuple[list[Setting], set[str]]:
-    """Return the settings that the links need to carry their ``topics``, and the assumptions of the proof."""
-    if not design.topology.syntax_facts.has_exchanges:
-        return [], set()
-    links = _links(design)
-    federations = [planned for planned in links if not planned.is_shovel]
-    settings = []
-    if ends := {broker for planned in federations for broker in (*planned.sources, *planned.targets)}:
-        names = tuple(design.net.names[end] for end in ends)
-        settings += facts.ENABLE_FEDERATION.needed(SettingScope("broker", names), "")
-    if filtered := tuple(planned.link.id for planned in federations if planned.needs_filter):
-        settings += facts.UPSTREAM_EXCHANGE.needed(SettingScope("link", filtered), facts.FILTERING_EXCHANGE)
-    conditions = set()
-    if any(planned.content.rewriting for planned in links):
-        conditions.add("connector-changes-keys")
-    if federations and _promises_to_reconnect(design.topology):
-        conditions.add("steady-bindings")
-    return settings, conditions
-
-
 def _promises_to_reconnect(topology: Topology) -> bool:
     """Return whether a design covers an outage or a failure, after which its links must connect again."""
     has_scenarios = any(colour.has_failures for colour in topology.colours)
@@ -388,42 +424,6 @@ def _promises_to_reconnect(topology: Topology) -> bool:
 
 def _links(design: Design) -> list[PlannedLink]:
     return [*planned_links(design, exchanges_of(design.topology))]
-
-
-def storage_settings(design: Design) -> Iterator[Setting]:
-    """Yield the settings that clusters and ``durable`` topics need."""
-    links = _links(design)
-    queues = Queues(design)
-    has_durable_topic = any(queue.is_durable for queue in queues.of_subscribers)
-    for planned in links:
-        yield from _uri_settings(design, planned)
-        yield from _link_settings(planned, queues, has_durable_topic=has_durable_topic)
-    federating = {source for planned in links if not planned.is_shovel for source in planned.sources}
-    shovelling = {source for planned in links if planned.is_shovel for source in planned.sources}
-    names = design.net.names
-    # The replicas that the upstreams of federation links give every quorum queue.
-    default_sizes: dict[int, int] = {}
-    for broker in federating:
-        replicas, scope = queues.link_replicas(broker), SettingScope("broker", (names[broker],))
-        if replicas > 1:
-            yield from facts.RECONCILIATION.needed(scope, "true")
-            for setting in facts.CLUSTER_QUEUE_SIZE.needed(scope, replicas):
-                default_sizes[broker] = replicas
-                yield setting
-    replicated: dict[tuple[int, int], list[str]] = defaultdict(list)
-    for broker in shovelling:
-        for topic, replicas in queues.sent.get(broker, {}).items():
-            replicated[broker, replicas].append(topic)
-    for queue in queues.of_subscribers:
-        replicated[queue.broker, queue.replicas].append(queue.filter)
-        if queue.is_durable and queue.replicas == 1:
-            scope = SettingScope("queue", (queue.filter,), (names[queue.broker],))
-            yield from facts.QUEUE_DURABILITY.needed(scope, "true")
-    for (broker, replicas), topics in replicated.items():
-        if replicas > 1:
-            scope = SettingScope("queue", tuple(topics), (names[broker],))
-            yield from facts.QUEUE_TYPE.needed(scope, "quorum")
-            yield from facts.QUEUE_SIZE.needed(scope, replicas, stated=default_sizes.get(broker))
 
 
 def _link_settings(planned: PlannedLink, queues: Queues, *, has_durable_topic: bool) -> Iterator[Setting]:

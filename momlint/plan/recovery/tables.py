@@ -53,36 +53,6 @@ _Hops = Mapping[int, int]
 
 
 @dataclass(frozen=True, slots=True)
-class LookUp:
-    """One broker's look-up arrays, with a row per destination and a column per colour.
-
-    `address` (uint[N, C]) is the 1-based row in the broker's super routing table. It is 0 if no row applies, and for
-    the broker itself. `next_hop` (int[N, C]) is that row's next hop, `NO_HOP` if no row applies, or the broker itself
-    for local delivery. Both arrays are contiguous and use the smallest dtype, so that more fits into the CPU cache.
-    """
-
-    broker: int
-    address: NDArray[np.unsignedinteger[Any]]
-    next_hop: NDArray[np.signedinteger[Any]]
-
-
-def look_up(table: RecoveryTable, broker: int, n: int) -> LookUp:
-    """Build the look-up arrays of `broker` in a network of `n` brokers. If rows overlap, the first wins."""
-    rows = np.flatnonzero(table.broker == broker)
-    address = np.zeros((n, table.colours), np.min_scalar_type(rows.size))
-    # The smallest dtype that holds -1 (no hop) and the last broker.
-    next_hop = np.full((n, table.colours), NO_HOP, np.min_scalar_type(-max(n, 2)))
-    for number in range(rows.size, 0, -1):  # backwards, so that the first row wins
-        row = int(rows[number - 1])
-        to, colours = table.to[row], table.colours_of(row)
-        address[to, colours] = number
-        next_hop[to, colours] = table.via[row]
-    address[broker] = 0
-    next_hop[broker] = broker
-    return LookUp(broker, address, next_hop)
-
-
-@dataclass(frozen=True, slots=True)
 class RecoveryPlan:
     """The planned colours and the shortest paths in each.
 
@@ -108,16 +78,6 @@ class RecoveryPlan:
         """Return the sizes of this plan's tables before and after condensing them into `table`."""
         overlay = self.overlay
         return sizes(table, overlay.n, neighbour_counts(overlay.n, overlay.arc_tail, overlay.arc_head))
-
-
-def planned_links(topology: Topology) -> Sequence[Link]:
-    """Return the links, in order. With ``uplinks: one``, those of the edges carry nothing, so they get no routes."""
-    if not has_client_edges(topology):
-        return topology.links
-    is_hub = [broker.transit for broker in topology.brokers]
-    return [
-        link if is_hub[link.tail] and is_hub[link.head] else replace(link, head=link.tail) for link in topology.links
-    ]
 
 
 def plan(topology: Topology, most: int = MAX_COLOURS, *, named: bool = False) -> RecoveryPlan:
@@ -152,6 +112,46 @@ def plan(topology: Topology, most: int = MAX_COLOURS, *, named: bool = False) ->
     )
     home = next(index for index, colour in enumerate(colours) if not any(colour.failure))
     return RecoveryPlan(colours, home, build_overlay(healing))
+
+
+@dataclass(frozen=True, slots=True)
+class LookUp:
+    """One broker's look-up arrays, with a row per destination and a column per colour.
+
+    `address` (uint[N, C]) is the 1-based row in the broker's super routing table. It is 0 if no row applies, and for
+    the broker itself. `next_hop` (int[N, C]) is that row's next hop, `NO_HOP` if no row applies, or the broker itself
+    for local delivery. Both arrays are contiguous and use the smallest dtype, so that more fits into the CPU cache.
+    """
+
+    broker: int
+    address: NDArray[np.unsignedinteger[Any]]
+    next_hop: NDArray[np.signedinteger[Any]]
+
+
+def look_up(table: RecoveryTable, broker: int, n: int) -> LookUp:
+    """Build the look-up arrays of `broker` in a network of `n` brokers. If rows overlap, the first wins."""
+    rows = np.flatnonzero(table.broker == broker)
+    address = np.zeros((n, table.colours), np.min_scalar_type(rows.size))
+    # The smallest dtype that holds -1 (no hop) and the last broker.
+    next_hop = np.full((n, table.colours), NO_HOP, np.min_scalar_type(-max(n, 2)))
+    for number in range(rows.size, 0, -1):  # backwards, so that the first row wins
+        row = int(rows[number - 1])
+        to, colours = table.to[row], table.colours_of(row)
+        address[to, colours] = number
+        next_hop[to, colours] = table.via[row]
+    address[broker] = 0
+    next_hop[broker] = broker
+    return LookUp(broker, address, next_hop)
+
+
+def planned_links(topology: Topology) -> Sequence[Link]:
+    """Return the links, in order. With ``uplinks: one``, those of the edges carry nothing, so they get no routes."""
+    if not has_client_edges(topology):
+        return topology.links
+    is_hub = [broker.transit for broker in topology.brokers]
+    return [
+        link if is_hub[link.tail] and is_hub[link.head] else replace(link, head=link.tail) for link in topology.links
+    ]
 
 
 class ShortRoute(NamedTuple):

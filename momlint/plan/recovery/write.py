@@ -55,6 +55,35 @@ _ROWS = 1 << 14
 Form = Literal["auto", "listed", "except"]
 
 
+# -- files of rows -----------------------------------------------------------------------------------------------
+
+
+def write_recovery(
+    path: str, table: RecoveryTable, brokers: Sequence[str], colours: Sequence[str], form: Form = "auto"
+) -> None:
+    """Write a recovery table atomically to a ``.csv`` or ``.parquet`` file.
+
+    `form` selects how colour sets are written. ``listed`` names every colour of every row. ``except`` adds a column for
+    excluded colours and uses it where that is shorter. ``auto`` adds that column only if a row needs it.
+
+    Raise `UsageError` if the extension is unsupported, the file cannot be written, or Parquet lacks pyarrow.
+    """
+    ending = path.rpartition(".")[2].lower()
+    if ending not in ("csv", "parquet", "pq"):
+        raise UsageError(f"{path}: the file extension must be .yaml, .csv or .parquet")
+    if ending != "csv":
+        check_parquet(path)
+    by_exception = uses_except(table, form)
+    try:
+        with atomic_replacement(path) as stream:
+            if ending == "csv":
+                _write_csv(stream, table, brokers, colours, by_exception)
+            else:
+                _write_parquet(stream, table, brokers, colours, by_exception)
+    except OSError as error:
+        raise UsageError(f"{path}: the tables cannot be written: {error.strerror or error}") from error
+
+
 def show(
     view: View, topology: Topology, plan: RecoveryPlan, table: RecoveryTable, broker: int | None = None
 ) -> Iterator[str]:
@@ -256,35 +285,6 @@ def _all_listed(
     ):
         listed[np.repeat(start[:-1][chosen], lengths[chosen]) + ramp(lengths[chosen])] = flat
     return start, listed
-
-
-# -- files of rows -----------------------------------------------------------------------------------------------
-
-
-def write_recovery(
-    path: str, table: RecoveryTable, brokers: Sequence[str], colours: Sequence[str], form: Form = "auto"
-) -> None:
-    """Write a recovery table atomically to a ``.csv`` or ``.parquet`` file.
-
-    `form` selects how colour sets are written. ``listed`` names every colour of every row. ``except`` adds a column for
-    excluded colours and uses it where that is shorter. ``auto`` adds that column only if a row needs it.
-
-    Raise `UsageError` if the extension is unsupported, the file cannot be written, or Parquet lacks pyarrow.
-    """
-    ending = path.rpartition(".")[2].lower()
-    if ending not in ("csv", "parquet", "pq"):
-        raise UsageError(f"{path}: the file extension must be .yaml, .csv or .parquet")
-    if ending != "csv":
-        check_parquet(path)
-    by_exception = uses_except(table, form)
-    try:
-        with atomic_replacement(path) as stream:
-            if ending == "csv":
-                _write_csv(stream, table, brokers, colours, by_exception)
-            else:
-                _write_parquet(stream, table, brokers, colours, by_exception)
-    except OSError as error:
-        raise UsageError(f"{path}: the tables cannot be written: {error.strerror or error}") from error
 
 
 def check_parquet(path: str) -> None:

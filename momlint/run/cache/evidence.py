@@ -30,25 +30,6 @@ _CONTENT_TESTS = {
 }
 
 
-def searches_of(recording: Recording) -> dict[str, Any]:
-    """Return the files of each question, and their stamps. A file without a reliable stamp is left out.
-
-    A stamp was taken before its file was read. If the file changed in between, it never has that stamp again.
-    """
-    questions = {
-        question: [file for file in files if recording.files.get(file)]
-        for question, files in recording.ruled_out.items()
-    }
-    stamps = {file: recording.files[file] for files in questions.values() for file in files}
-    return {"questions": questions, "stamps": stamps}
-
-
-def recall_searches(recording: Recording, stored: dict[str, Any]) -> None:
-    """Give a new recording the result of `searches_of`."""
-    recording.earlier_ruled_out = {question: set(files) for question, files in stored["questions"].items()}
-    recording.earlier_stamps = {file: tuple(stamp) for file, stamp in stored["stamps"].items()}
-
-
 class CacheEvidence(TypedDict):
     """What a result depends on. A file with an unchanged stamp is not read again."""
 
@@ -101,21 +82,6 @@ def evidence_of(recording: Recording, max_bytes: int) -> CacheEvidence | None:
     return evidence if _are_folders_current(evidence, max_bytes) else None
 
 
-def has_held_still(recording: Recording) -> bool:
-    """Return whether the file system was the same for all steps of a finished run."""
-    if recording.has_conflict:
-        return False
-    if any(stamp_of(file) != stamp for file, stamp in recording.files.items() if stamp or recording.uses[file]):
-        return False
-    return all(listing_of(folder) == entries for folder, entries in recording.folders.items())
-
-
-def _is_implied(file: str, evidence: CacheEvidence) -> bool:
-    """Return whether the other evidence shows that a path is a regular file. That saves most queries."""
-    folder, _, name = file.rpartition("/")
-    return file in evidence["files"] and evidence["folders"].get(folder or ".", {}).get(name) == stat.S_IFREG
-
-
 def is_current(evidence: CacheEvidence, max_bytes: int) -> bool:
     """Return whether a new run would find the same inputs and get the same answers from the file system."""
     for file, (digest, *stamp) in evidence["files"].items():
@@ -140,6 +106,40 @@ def is_current(evidence: CacheEvidence, max_bytes: int) -> bool:
         elif answer != answer_to(name, path, *arguments):
             return False
     return _are_folders_current(evidence, max_bytes)
+
+
+def searches_of(recording: Recording) -> dict[str, Any]:
+    """Return the files of each question, and their stamps. A file without a reliable stamp is left out.
+
+    A stamp was taken before its file was read. If the file changed in between, it never has that stamp again.
+    """
+    questions = {
+        question: [file for file in files if recording.files.get(file)]
+        for question, files in recording.ruled_out.items()
+    }
+    stamps = {file: recording.files[file] for files in questions.values() for file in files}
+    return {"questions": questions, "stamps": stamps}
+
+
+def recall_searches(recording: Recording, stored: dict[str, Any]) -> None:
+    """Give a new recording the result of `searches_of`."""
+    recording.earlier_ruled_out = {question: set(files) for question, files in stored["questions"].items()}
+    recording.earlier_stamps = {file: tuple(stamp) for file, stamp in stored["stamps"].items()}
+
+
+def has_held_still(recording: Recording) -> bool:
+    """Return whether the file system was the same for all steps of a finished run."""
+    if recording.has_conflict:
+        return False
+    if any(stamp_of(file) != stamp for file, stamp in recording.files.items() if stamp or recording.uses[file]):
+        return False
+    return all(listing_of(folder) == entries for folder, entries in recording.folders.items())
+
+
+def _is_implied(file: str, evidence: CacheEvidence) -> bool:
+    """Return whether the other evidence shows that a path is a regular file. That saves most queries."""
+    folder, _, name = file.rpartition("/")
+    return file in evidence["files"] and evidence["folders"].get(folder or ".", {}).get(name) == stat.S_IFREG
 
 
 def _fails_test(file: str, question: str, max_bytes: int) -> bool:

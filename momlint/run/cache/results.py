@@ -92,8 +92,6 @@ class RunCache:
 
     def table(self, workspace: Workspace) -> StepTable:
         """Return the results of single steps for the searched folders. The `recording` block stores new ones."""
-        from momlint.run.cache.steps import StepTable
-
         name = self._name(("steps", workspace.folders))
         if name not in self._tables:
             with paused():

@@ -29,7 +29,7 @@ from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.routed.arcs import is_two_way, known_connected
 from momlint.model.routed.blocks import blocks
 from momlint.model.routed.overlay import Overlay
-from momlint.model.routed.queries import InParts, PartSolver, RoutingQuery
+from momlint.model.routed.queries import DestinationReport, InParts, PartSolver, RoutingQuery
 from momlint.model.topology.takeover import Takeovers
 from momlint.model.units import first_file
 from momlint.prove.bridged.loops.shards import Searcher
@@ -37,11 +37,17 @@ from momlint.run.workers.choose import case_seconds, path_seconds
 from momlint.run.workers.files import check_on_worker
 from momlint.run.workers.pool import ChildSupervisor, ask_supervisor, packed, unpacked
 from momlint.run.workers.routed_jobs import (
+    CheckDestinations,
     DecideParts,
+    MeasureParts,
+    PathParts,
+    ProveRouteParts,
+    SolveBudgetParts,
     SurveyParts,
     SweepParts,
     TimeParts,
     blocks_of_pairs,
+    links_only,
     reasons_of,
     whole_survey,
     whole_timings,
@@ -121,6 +127,37 @@ _WORKERS_FOR_PUBLICATIONS = 4
 SENT_ITEM = 20e-6
 
 
+def check_divided(
+    check: DividedCheck, runner: Runner, supervisor: ChildSupervisor, note: Callable[[str], None]
+) -> FileResult:
+    """Run `check` in the child of `supervisor`, and its stages on `runner`. `note` reports work that stays here."""
+
+    def answer(request: QueryStage | ShuffleJob | _Describe | _CountWorkers | _Note) -> object:
+        if isinstance(request, _Note):
+            note(request.text)
+            return None
+        if isinstance(request, ShuffleJob):
+            assert isinstance(runner, ShufflingRunner)
+            return runner.run_shuffle_job(request)
+        if isinstance(request, _Describe):
+            assert isinstance(runner, ShufflingRunner)
+            return runner.describe(request.address)
+        if isinstance(request, _CountWorkers):
+            return runner.workers_for(request.seconds)
+        if len(request.job) <= MAX_STAGE_BYTES:
+            return list(runner.run(request, request.seconds))
+        note(f"{first_file(check.path)}: the shards by {request.sharded_by} are too large to send, so they run here")
+        with ChildSupervisor(supervisor.limits, supervisor.folder) as local:
+            return [result for _, result in local.run(request, range(request.units))]
+
+    try:
+        ((_, result),) = supervisor.run(check, [0], answer=answer)
+    finally:
+        if isinstance(runner, ShufflingRunner):
+            runner.release()
+    return result
+
+
 @dataclass(frozen=True, slots=True)
 class PackedResult:
     """The `packed` result or `UnitFault` of one unit of a stage."""
@@ -197,37 +234,6 @@ class DividedCheck(SingleWork[FileResult]):
     def undecided(self, unit: int, fault: UnitFault) -> FileResult:
         """Report the fault as MOM901 on the first file."""
         return undecided_file(first_file(self.path), fault.reason, fault.help, self.options)
-
-
-def check_divided(
-    check: DividedCheck, runner: Runner, supervisor: ChildSupervisor, note: Callable[[str], None]
-) -> FileResult:
-    """Run `check` in the child of `supervisor`, and its stages on `runner`. `note` reports work that stays here."""
-
-    def answer(request: QueryStage | ShuffleJob | _Describe | _CountWorkers | _Note) -> object:
-        if isinstance(request, _Note):
-            note(request.text)
-            return None
-        if isinstance(request, ShuffleJob):
-            assert isinstance(runner, ShufflingRunner)
-            return runner.run_shuffle_job(request)
-        if isinstance(request, _Describe):
-            assert isinstance(runner, ShufflingRunner)
-            return runner.describe(request.address)
-        if isinstance(request, _CountWorkers):
-            return runner.workers_for(request.seconds)
-        if len(request.job) <= MAX_STAGE_BYTES:
-            return list(runner.run(request, request.seconds))
-        note(f"{first_file(check.path)}: the shards by {request.sharded_by} are too large to send, so they run here")
-        with ChildSupervisor(supervisor.limits, supervisor.folder) as local:
-            return [result for _, result in local.run(request, range(request.units))]
-
-    try:
-        ((_, result),) = supervisor.run(check, [0], answer=answer)
-    finally:
-        if isinstance(runner, ShufflingRunner):
-            runner.release()
-    return result
 
 
 class _CountWorkers(NamedTuple):
@@ -553,9 +559,6 @@ class Parts:
 
     def destinations(self, query: DestinationQuery) -> DestinationReport | None:
         """Compute the next hops to blocks of destinations, and check their transient loops and specifications."""
-        from momlint.model.routed.queries import DestinationReport
-        from momlint.run.workers.routed_jobs import CheckDestinations
-
         # Scanning for loops, or checking a formula, costs about half as much as healing.
         passes = 2 + bool(query.loop_colours) + len(query.formulas)
         seconds = _healing_seconds(query.overlay, len(query.dests)) * passes / 2
@@ -571,8 +574,6 @@ class Parts:
 
     def route_proofs(self, query: CutQuery, routes: Sequence[Route]) -> dict[Route, Cases] | None:
         """Prove the routes of some topics by cases, in parallel."""
-        from momlint.run.workers.routed_jobs import ProveRouteParts, links_only
-
         seconds = case_seconds(query.overlay.n, len(routes), query.elements.largest(query.tolerate))
         if seconds < self._min_seconds or not routes:
             return None
@@ -583,7 +584,6 @@ class Parts:
     def route_lengths(self, model: BudgetModel, query: LengthQuery) -> MeasuredRoutes | None:
         """Measure the budgeted routes in blocks."""
         from momlint.prove.routed.budgets.lengths import MeasuredRoutes
-        from momlint.run.workers.routed_jobs import MeasureParts
 
         depth = max((case.size for case in query.tolerate.cases), default=0)
         seconds = path_seconds(model.is_stub.count(False), len(query.routes), depth, query.most)
@@ -600,7 +600,6 @@ class Parts:
     def longest_paths(self, model: BudgetModel, overlay: Overlay, query: PathQuery) -> FoundPaths | None:
         """Search the longest paths of the budgets, in blocks of topics and destinations."""
         from momlint.prove.routed.budgets.paths import FoundPaths
-        from momlint.run.workers.routed_jobs import PathParts
 
         routes = [len(model.servers(budget, "publishers")) for budget, _ in query.subscriptions]
         depth = int((overlay.failed_link.sum(axis=1) + overlay.failed_broker.sum(axis=1)).max())
@@ -619,8 +618,6 @@ class Parts:
         self, model: BudgetModel, queries: Sequence[BudgetQuery], solver: str, limits: SolverLimits, seconds: float
     ) -> InParts[set[Budget]] | None:
         """Run a solver's budget queries in blocks."""
-        from momlint.run.workers.routed_jobs import SolveBudgetParts
-
         if seconds < self._min_seconds or not queries:
             return None
         overlay, topology = _model_inputs(model, model.overlay)

@@ -249,7 +249,7 @@ class ChildSupervisor:
             try:
                 process.send(work, pending, snapshot)
                 while True:
-                    # The `child` module describes the frames.
+                    # The docstring of this module describes the frames.
                     frame = process.next_frame(self.limits.seconds)
                     if frame[0] == "done":
                         process.served += 1

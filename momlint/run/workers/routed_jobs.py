@@ -50,7 +50,7 @@ from momlint.prove.routed.cases import CutQuery
 from momlint.prove.routed.confirm import QUESTION_SECONDS, in_time
 from momlint.prove.routed.destinations import check_destinations
 from momlint.prove.routed.graph.engine import GraphEngine
-from momlint.prove.routed.graph.latency import Timings, timings
+from momlint.prove.routed.graph.latency import Delays, Timings, timings
 from momlint.prove.routed.requests import decide_routing
 from momlint.prove.routed.table_scans import SweepKind, SweepResult, sweep, undecided_sweep
 from momlint.run.workers.work import BlockWork, UnitFault, Work
@@ -494,8 +494,6 @@ class TimeParts(Work[Times]):
 
 def whole_timings(work: TimeParts, parts: Sequence[Times]) -> Timings:
     """Merge the parts into the latencies of all pairs."""
-    from momlint.prove.routed.graph.latency import Delays
-
     by_position = np.argsort(np.concatenate(work.pairs))
     pair = np.concatenate([positions[part.pair] for positions, part in zip(work.pairs, parts, strict=True)])
     by_pair = np.argsort(pair, kind="stable")

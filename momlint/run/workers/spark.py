@@ -62,7 +62,7 @@ _POLL_SECONDS = 0.1
 _MAX_POLL_SECONDS = 2.0
 #: The last line of a worker's traceback, which names an exception that is not built in by its module.
 _WORKER_ERROR = re.compile(rf"\s*(?:Runtime|{re.escape(InternalError.__module__)}\.Internal)Error: (.*)")
-#: The same line if pyspark cannot import a package, which happens before `bootstrap` can check them.
+#: The same line if pyspark cannot import a package, which happens before `spark_bootstrap` can check them.
 _IMPORT_ERROR = re.compile(r"\s*(?:ModuleNotFound|Import|[\w.]*PySparkImport)Error: (.*)")
 
 

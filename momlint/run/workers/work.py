@@ -63,7 +63,7 @@ class JobInputs(NamedTuple):
 class Work(ABC, Generic[R]):
     """A picklable job whose work units each return a picklable `R`."""
 
-    #: The type of a unit's result, for the columns of Arrow (see `columns`). The job inside a `QueryStage` needs none.
+    #: The type of a unit's result, for the columns of Arrow (`spark_columns`). A job in a `QueryStage` needs none.
     result_type: ClassVar[type[Any]]
     #: What the work is divided by, as in "12 shards by topic".
     sharded_by: ClassVar[str] = "task"

@@ -79,10 +79,6 @@ class ChangedTexts:
         return hunks_of(file, self.former_lines(file), self.lines(file))
 
 
-def _suffix(file: str) -> str:
-    return posixpath.splitext(file)[1].replace(".yml", ".yaml")
-
-
 class Hunk(NamedTuple):
     """The `lines` of a file, counted from 0, and the `text` that a trial puts in their place."""
 
@@ -94,14 +90,6 @@ class Hunk(NamedTuple):
     def is_one_line(self) -> bool:
         """Return whether one line takes the place of another."""
         return len(self.lines) == len(self.text) == 1
-
-
-class WordEdit(NamedTuple):
-    """The characters from `start` to `end` of a new line, and the text that the old line has there."""
-
-    start: int
-    end: int
-    former: str
 
 
 def hunks_of(file: str, old: Sequence[str], new: Sequence[str]) -> list[Hunk]:
@@ -124,6 +112,18 @@ def hunks_of(file: str, old: Sequence[str], new: Sequence[str]) -> list[Hunk]:
                 hunks.append(Hunk(file, range(new_line, new_line + 1), (old[old_line],)))
             old_start, new_start = old_line + 1, new_line + 1
     return hunks
+
+
+def _suffix(file: str) -> str:
+    return posixpath.splitext(file)[1].replace(".yml", ".yaml")
+
+
+class WordEdit(NamedTuple):
+    """The characters from `start` to `end` of a new line, and the text that the old line has there."""
+
+    start: int
+    end: int
+    former: str
 
 
 def _removes_last_items(previous: Hunk, hunk: Hunk, new: Sequence[str]) -> bool:

@@ -53,6 +53,72 @@ _ANCHOR: Final = re.compile(r"&[\w-]+ +[\"']?$")
 _TLS_PORTS: Final = (5671, 8883)
 
 
+class HostPort(NamedTuple):
+    """The parts of an address that a fix may change."""
+
+    host: str
+    port: int | None
+
+    def __str__(self) -> str:
+        return self.host if self.port is None else f"{self.host}:{self.port}"
+
+
+class DialledAddress(NamedTuple):
+    """One address of a caller, and the outcome of connecting there. A server dials the address that it advertises."""
+
+    role: Literal["client", "link", "server"]
+    caller: str
+    address: HostPort
+    location: Location
+    connection: Connection
+    remote: Remote
+    connects: bool
+    #: The reasons in the message of its fault. The set is empty if nothing refuses the connection.
+    faults: frozenset[str]
+    fault_location: Location
+    is_certain: bool
+
+    @property
+    def key(self) -> tuple[str, str, HostPort]:
+        """Return what identifies the address before and after an edit elsewhere."""
+        return self.role, self.caller, self.address
+
+
+def dialled_addresses(opened: Opened) -> Iterator[DialledAddress]:
+    """Yield the addresses of a deployment."""
+    for part in opened.joined.values():
+        yield from _of_clients(opened, part.network)
+        remotes = Remotes(part.network.peers)
+        for broker in part.network.brokers.values():
+            yield from _of_links(opened, part.network, broker, remotes)
+            yield from _of_server(opened, broker, remotes)
+
+
+def replacements(opened: Opened, dialled: DialledAddress) -> list[list[HostPort]]:
+    """Return the addresses to try, in groups. A group counts only if none before it has an address that connects.
+
+    Raise `Unpatchable` if the address may be right.
+    """
+    (host, port), remote = dialled.address, dialled.remote
+    if not dialled.is_certain:
+        raise Unpatchable("the fault is in doubt, so the address may be right")
+    traits = {trait for reason in dialled.faults for trait in declared_fault(reason).traits}
+    if FaultTrait.WRONG_HOST in traits:
+        hosts = _hosts(opened, dialled)
+        with_ports = [HostPort(name, other) for name, broker in hosts.items() for other in _ports(broker, dialled)]
+        return [[HostPort(name, port) for name in hosts], with_ports if port is not None else []]
+    is_other_service = remote.listener is not None and not _may_serve(remote.listener, dialled)
+    if remote.broker is None or port is None or not (is_other_service or FaultTrait.WRONG_PORT in traits):
+        raise Unpatchable("a setting other than the host or the port may be wrong")
+    forwarded = dict(remote.resolution.forwarded)
+    if port in forwarded and remote.listener is None:
+        raise Unpatchable(f"port {port} is forwarded to a closed port, so the address may be right")
+    ports = _ports(remote.broker, dialled)
+    if forwarded:
+        ports = [outer for outer, inner in forwarded.items() if inner is None or inner in ports]
+    return [[HostPort(host, other) for other in ports if other != port]]
+
+
 def misspelt_client_name(finding: Finding) -> tuple[str, str] | None:
     """Return the name in a client's setting that fails a requirement, and the required name."""
     copies = (copy for copy in (finding, *finding.repeats) if (copy.file, copy.span) == (finding.file, finding.span))
@@ -220,47 +286,6 @@ def _names_beside(path: Sequence[yaml.Node]) -> list[str]:
     return [node.value for node in siblings if isinstance(node, yaml.ScalarNode)]
 
 
-class HostPort(NamedTuple):
-    """The parts of an address that a fix may change."""
-
-    host: str
-    port: int | None
-
-    def __str__(self) -> str:
-        return self.host if self.port is None else f"{self.host}:{self.port}"
-
-
-class DialledAddress(NamedTuple):
-    """One address of a caller, and the outcome of connecting there. A server dials the address that it advertises."""
-
-    role: Literal["client", "link", "server"]
-    caller: str
-    address: HostPort
-    location: Location
-    connection: Connection
-    remote: Remote
-    connects: bool
-    #: The reasons in the message of its fault. The set is empty if nothing refuses the connection.
-    faults: frozenset[str]
-    fault_location: Location
-    is_certain: bool
-
-    @property
-    def key(self) -> tuple[str, str, HostPort]:
-        """Return what identifies the address before and after an edit elsewhere."""
-        return self.role, self.caller, self.address
-
-
-def dialled_addresses(opened: Opened) -> Iterator[DialledAddress]:
-    """Yield the addresses of a deployment."""
-    for part in opened.joined.values():
-        yield from _of_clients(opened, part.network)
-        remotes = Remotes(part.network.peers)
-        for broker in part.network.brokers.values():
-            yield from _of_links(opened, part.network, broker, remotes)
-            yield from _of_server(opened, broker, remotes)
-
-
 def _of_clients(opened: Opened, network: Network) -> Iterator[DialledAddress]:
     """Yield every address of each client. Its hop keeps only the best one."""
     applications, resolutions = network.attached
@@ -330,31 +355,6 @@ def _judged(
         fault_location=real_location(opened, problem.file or "", problem.span) if problem else location,
         is_certain=problem is not None and problem.severity is Severity.ERROR,
     )
-
-
-def replacements(opened: Opened, dialled: DialledAddress) -> list[list[HostPort]]:
-    """Return the addresses to try, in groups. A group counts only if none before it has an address that connects.
-
-    Raise `Unpatchable` if the address may be right.
-    """
-    (host, port), remote = dialled.address, dialled.remote
-    if not dialled.is_certain:
-        raise Unpatchable("the fault is in doubt, so the address may be right")
-    traits = {trait for reason in dialled.faults for trait in declared_fault(reason).traits}
-    if FaultTrait.WRONG_HOST in traits:
-        hosts = _hosts(opened, dialled)
-        with_ports = [HostPort(name, other) for name, broker in hosts.items() for other in _ports(broker, dialled)]
-        return [[HostPort(name, port) for name in hosts], with_ports if port is not None else []]
-    is_other_service = remote.listener is not None and not _may_serve(remote.listener, dialled)
-    if remote.broker is None or port is None or not (is_other_service or FaultTrait.WRONG_PORT in traits):
-        raise Unpatchable("a setting other than the host or the port may be wrong")
-    forwarded = dict(remote.resolution.forwarded)
-    if port in forwarded and remote.listener is None:
-        raise Unpatchable(f"port {port} is forwarded to a closed port, so the address may be right")
-    ports = _ports(remote.broker, dialled)
-    if forwarded:
-        ports = [outer for outer, inner in forwarded.items() if inner is None or inner in ports]
-    return [[HostPort(host, other) for other in ports if other != port]]
 
 
 def _ports(broker: Broker, dialled: DialledAddress) -> list[int]:

@@ -53,23 +53,6 @@ _DESCRIPTIONS = {
 }
 
 
-class CandidateSetResult(NamedTuple):
-    """The result of trying a set of candidates.
-
-    `left` is (findings, loops and duplicates). `improves` is true if the set is an acceptable fix.
-    """
-
-    left: tuple[int, int]
-    improves: bool
-
-
-class Size(NamedTuple):
-    """The size of a fix: `lost` counts removed link directions, and `places` counts edits."""
-
-    lost: int
-    places: int
-
-
 class FixStep(NamedTuple):
     """One edit: its location, the name of a `Writer` method, the method's other arguments, and a description."""
 
@@ -103,6 +86,47 @@ class CandidateFix(NamedTuple):
     def size(self) -> tuple[int, int]:
         """Return the number of removed link directions and the number of edits. Smaller is better."""
         return self.lost, len(self.steps)
+
+
+def candidates(loaded: LoadedTopology, findings: Sequence[Finding]) -> list[CandidateFix]:
+    """Return the candidate fixes for each finding of a topology, most likely first."""
+    topology = loaded.topology
+    has_fixes = any(
+        finding.code == "MOM803" or (finding.code in _OF_CODE and finding.repair is None) for finding in findings
+    )
+    if topology is None or topology.protocol != "relay" or not has_fixes:
+        return []
+    sites = Sites(loaded, net_of(topology))
+    files = {source.file for source in loaded.sources}
+    proposed: list[CandidateFix] = []
+    for number, finding in enumerate(findings):
+        if finding.file not in files or finding.repair is not None:
+            continue
+        propose = _OF_CODE.get(finding.code)
+        if propose is not None:
+            proposed += list(propose(sites, number, finding))[:MAX_CANDIDATES]
+    # A topology file states both the links and the requirements, so either may be wrong. Only a root cause shows which.
+    if loaded.configuration is not None and any(finding.code == "MOM803" for finding in findings):
+        proposed += list(sites.for_reach(findings))[:MAX_CANDIDATES]
+    # Several findings may lead to the same edits. Keep the candidate of the first such finding.
+    return list({candidate.steps: candidate for candidate in reversed(proposed)}.values())[::-1]
+
+
+class CandidateSetResult(NamedTuple):
+    """The result of trying a set of candidates.
+
+    `left` is (findings, loops and duplicates). `improves` is true if the set is an acceptable fix.
+    """
+
+    left: tuple[int, int]
+    improves: bool
+
+
+class Size(NamedTuple):
+    """The size of a fix: `lost` counts removed link directions, and `places` counts edits."""
+
+    lost: int
+    places: int
 
 
 class CandidateSet(NamedTuple):
@@ -236,30 +260,6 @@ class FixSearch:
             *chosen.size,
             sum(self._rank[candidate] for candidate in chosen.taken),
         )
-
-
-def candidates(loaded: LoadedTopology, findings: Sequence[Finding]) -> list[CandidateFix]:
-    """Return the candidate fixes for each finding of a topology, most likely first."""
-    topology = loaded.topology
-    has_fixes = any(
-        finding.code == "MOM803" or (finding.code in _OF_CODE and finding.repair is None) for finding in findings
-    )
-    if topology is None or topology.protocol != "relay" or not has_fixes:
-        return []
-    sites = Sites(loaded, net_of(topology))
-    files = {source.file for source in loaded.sources}
-    proposed: list[CandidateFix] = []
-    for number, finding in enumerate(findings):
-        if finding.file not in files or finding.repair is not None:
-            continue
-        propose = _OF_CODE.get(finding.code)
-        if propose is not None:
-            proposed += list(propose(sites, number, finding))[:MAX_CANDIDATES]
-    # A topology file states both the links and the requirements, so either may be wrong. Only a root cause shows which.
-    if loaded.configuration is not None and any(finding.code == "MOM803" for finding in findings):
-        proposed += list(sites.for_reach(findings))[:MAX_CANDIDATES]
-    # Several findings may lead to the same edits. Keep the candidate of the first such finding.
-    return list({candidate.steps: candidate for candidate in reversed(proposed)}.values())[::-1]
 
 
 class Sites:

@@ -55,6 +55,63 @@ _EFFORT = 8
 _UNKNOWN_BROKER = "MOM104"
 
 
+def fix_root_causes(trials: FixTrials, state: Snapshot, declined: dict[FindingKey, str]) -> Snapshot:
+    """Make the advised edits, and return the new state. `declined` receives the reason for each that is not made.
+
+    Another fix must not silence the findings of such an edit, so they go into `trials.left_to_author`.
+    """
+    if trials.safe or not is_searched(state):
+        return state
+    options = replace(trials.checker.options, engine="graph", finds_root_causes=True, finds_corrections=False)
+    for _ in range(MAX_PASSES):
+        trials.left_to_author.clear()
+        if not any(traits_of(finding.code).symptoms or finding.code == _UNKNOWN_BROKER for finding in state.findings):
+            break
+        findings = report_on(state.opened, options).findings
+        for cause in dict.fromkeys(finding.root_cause for finding in findings):
+            if cause is None or not cause.instruction:
+                continue
+            try:
+                state = _edited(trials, state, cause)
+                break  # The other causes are out of date now.
+            except Unpatchable as reason:
+                explained = [finding for finding in findings if finding.root_cause == cause]
+                first = explained[0]
+                declined[*key_of(first), first.stable_location[1].start.line] = f"{reason}: {cause.instruction}"
+                trials.left_to_author.update(key_of(finding) for finding in explained if _is_elsewhere(cause, finding))
+        else:
+            break
+    return state
+
+
+def apply_corrections(trials: FixTrials, state: Snapshot, why: dict[tuple[object, ...], str]) -> tuple[Snapshot, bool]:
+    """Apply the corrections. Return the new state, and whether the user must choose the edit for another finding.
+
+    `why` receives the reason for each correction that is not applied.
+    """
+    refused: dict[Finding, CorrectionSearchResult] = {}
+    for _ in range(_MAX_CORRECTIONS):
+        findings = [finding for finding in state.findings if finding.code == UNDELIVERED and finding not in refused]
+        if not findings:
+            break
+        corrector = Corrector(state.opened, trials.checker.options, effort=_EFFORT)
+        for finding in findings:
+            answer = corrector.of_finding(finding)
+            try:
+                if answer.corrections and not _reverses_topology_link(state, answer.corrections[0].edit):
+                    words = WORD.findall(corrector.near_misses.text_at(answer.corrections[0].edit.line))
+                    names_topic = not set(words).isdisjoint(WORD.findall(str(finding.data.get("topic", ""))))
+                    state = _corrected(trials, state, answer, names_topic=names_topic)
+                    break  # The other findings are out of date now.
+            except Unpatchable as reason:
+                why[key_of(finding)] = str(reason)
+                refused[finding] = answer
+        else:
+            break  # No correction was applied.
+    choices = [answer.corrections for finding, answer in refused.items() if finding in state.findings]
+    return state, any(len(corrections) > 1 or corrections[0].changes_requirement for corrections in choices)
+
+
 def clean_up(trials: FixTrials, state: Snapshot) -> Snapshot:
     """Remove duplicate links, then unused suppressions."""
     for code, edit, ignored in (
@@ -103,34 +160,6 @@ def remove_comment(codes: Mapping[str, str], patches: Patches, finding: Finding)
         patches.replace(span, f"{comment[: match.start()]}[{', '.join(kept)}]{comment[match.end() :]}")
     else:
         patches.remove_comment(span)
-
-
-def apply_corrections(trials: FixTrials, state: Snapshot, why: dict[tuple[object, ...], str]) -> tuple[Snapshot, bool]:
-    """Apply the corrections. Return the new state, and whether the user must choose the edit for another finding.
-
-    `why` receives the reason for each correction that is not applied.
-    """
-    refused: dict[Finding, CorrectionSearchResult] = {}
-    for _ in range(_MAX_CORRECTIONS):
-        findings = [finding for finding in state.findings if finding.code == UNDELIVERED and finding not in refused]
-        if not findings:
-            break
-        corrector = Corrector(state.opened, trials.checker.options, effort=_EFFORT)
-        for finding in findings:
-            answer = corrector.of_finding(finding)
-            try:
-                if answer.corrections and not _reverses_topology_link(state, answer.corrections[0].edit):
-                    words = WORD.findall(corrector.near_misses.text_at(answer.corrections[0].edit.line))
-                    names_topic = not set(words).isdisjoint(WORD.findall(str(finding.data.get("topic", ""))))
-                    state = _corrected(trials, state, answer, names_topic=names_topic)
-                    break  # The other findings are out of date now.
-            except Unpatchable as reason:
-                why[key_of(finding)] = str(reason)
-                refused[finding] = answer
-        else:
-            break  # No correction was applied.
-    choices = [answer.corrections for finding, answer in refused.items() if finding in state.findings]
-    return state, any(len(corrections) > 1 or corrections[0].changes_requirement for corrections in choices)
 
 
 def _reverses_topology_link(state: Snapshot, edit: NearMiss) -> bool:
@@ -228,35 +257,6 @@ def _setting_at(file: str, text: Text, position: Position) -> str:
 def is_searched(state: Snapshot) -> bool:
     """Return whether the input is a topology file whose findings get root causes."""
     return has_root_causes(state.opened) and not state.opened.joined
-
-
-def fix_root_causes(trials: FixTrials, state: Snapshot, declined: dict[FindingKey, str]) -> Snapshot:
-    """Make the advised edits, and return the new state. `declined` receives the reason for each that is not made.
-
-    Another fix must not silence the findings of such an edit, so they go into `trials.left_to_author`.
-    """
-    if trials.safe or not is_searched(state):
-        return state
-    options = replace(trials.checker.options, engine="graph", finds_root_causes=True, finds_corrections=False)
-    for _ in range(MAX_PASSES):
-        trials.left_to_author.clear()
-        if not any(traits_of(finding.code).symptoms or finding.code == _UNKNOWN_BROKER for finding in state.findings):
-            break
-        findings = report_on(state.opened, options).findings
-        for cause in dict.fromkeys(finding.root_cause for finding in findings):
-            if cause is None or not cause.instruction:
-                continue
-            try:
-                state = _edited(trials, state, cause)
-                break  # The other causes are out of date now.
-            except Unpatchable as reason:
-                explained = [finding for finding in findings if finding.root_cause == cause]
-                first = explained[0]
-                declined[*key_of(first), first.stable_location[1].start.line] = f"{reason}: {cause.instruction}"
-                trials.left_to_author.update(key_of(finding) for finding in explained if _is_elsewhere(cause, finding))
-        else:
-            break
-    return state
 
 
 def _is_elsewhere(cause: RootCause, finding: Finding) -> bool:

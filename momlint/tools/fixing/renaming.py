@@ -385,8 +385,6 @@ def _plain(value: Any) -> Any:
 
 def _formulas(topology: Topology) -> list[Any]:
     """Return the specifications with names resolved to indices, and None for each invalid one."""
-    from momlint.model.formulas.syntax import parse
-
     names = names_of(topology)
     numbers = {topic.name: number for number, topic in enumerate(topology.topics)}
 

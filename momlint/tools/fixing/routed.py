@@ -29,7 +29,7 @@ from momlint.model.topology.spellings import WRITTEN_SCENARIO_PATHS
 from momlint.model.topology.takeover import ROLES, Role, targets_of
 from momlint.prove.routed.confirm import QUESTION_SECONDS
 from momlint.prove.routed.next_hops.routing import DestinationPaths, Towards
-from momlint.prove.routed.recovery.colours import has_named_colours, planned_colours
+from momlint.prove.routed.recovery.colours import has_named_colours, implied_failures, planned_colours
 from momlint.solvers.sessions import GaveUp, SolverLimits
 from momlint.source.patching import Unpatchable
 from momlint.source.quoting import yaml_list, yaml_name
@@ -619,7 +619,6 @@ def _is_whole(topology: Topology) -> bool:
 
 def _overlay(topology: Topology) -> Overlay:
     from momlint.prove.routed.next_hops.build import build
-    from momlint.prove.routed.recovery.colours import implied_failures
 
     beyond = implied_failures(topology)[0] if topology.colours_declared or topology.tolerate is not None else ()
     return build(topology, None, beyond, routed=())[0]

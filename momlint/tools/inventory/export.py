@@ -54,6 +54,7 @@ from momlint.tools.inventory.rows import (
     ServiceLevelRow,
     SubscriptionRow,
     TopicRow,
+    pair_rows,
 )
 from momlint.tools.overview import broker_infos, overviews
 
@@ -163,8 +164,6 @@ def _add_opened(tables: FileTables, file: str, opened: Opened) -> None:
         if loaded.topology.protocol == "relay":
             _add_bridged(tables, file, opened, loaded, loaded.topology)
         else:
-            from momlint.tools.inventory.rows import pair_rows
-
             tables.pairs += pair_rows(file, masked_topology(loaded.topology))
 
 

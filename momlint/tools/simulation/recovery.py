@@ -62,6 +62,13 @@ FIRST_LOSS, LEAST_LOSS = 0.05, 0.002
 MAX_BEATS = 16
 
 
+def recover(
+    topology: SimulatedTopology, protocol: str, faults: Sequence[Incident], until: float, seed: int = 0
+) -> RecoveryOutcome:
+    """Simulate a failure script under one protocol. The result is deterministic for a seed. Requires simpy."""
+    return RecoverySimulation(topology, protocol, faults, seed).run(until)
+
+
 @dataclass(frozen=True, slots=True)
 class Convergence:
     """The recovery times of one incident, measured from the start of the run.
@@ -315,13 +322,6 @@ class RecoverySimulation:
             is_recovered = packet.flow in window.concerned if window.fault.fails else self._uses(path, window.fault)
             if is_recovered:
                 window.first = self.env.now
-
-
-def recover(
-    topology: SimulatedTopology, protocol: str, faults: Sequence[Incident], until: float, seed: int = 0
-) -> RecoveryOutcome:
-    """Simulate a failure script under one protocol. The result is deterministic for a seed. Requires simpy."""
-    return RecoverySimulation(topology, protocol, faults, seed).run(until)
 
 
 def computing_time(brokers: int) -> float:

@@ -85,7 +85,7 @@ _GROWTH, _MORE_LINKS = 4, 100
 _RANGE: Final = re.compile(r"(\d+)\.\.(\d+)")
 _NUMBER: Final = re.compile(r"\d+")
 #: A range of at most this many values stays, and a longer one keeps its first two.
-_SHORT, _KEPT = 4, 2
+_SHORT_RANGE, _KEPT_OF_RANGE = 4, 2
 #: The names of this many brokers of the samples keep their numbers.
 _MAX_NAMED: Final = 12
 
@@ -616,7 +616,11 @@ def shortened_ranges(symptoms: Symptoms) -> Edits:
     shortened: set[Node] = set()
     for entry in estate.brokers:
         for node in _range_nodes(entry.value("for_each")):
-            if node not in shortened and (bounds := _RANGE.fullmatch(node.text)) and (values := _kept(bounds, numbers)):
+            if (
+                node not in shortened
+                and (bounds := _RANGE.fullmatch(node.text))
+                and (values := _kept_range_values(bounds, numbers))
+            ):
                 shortened.add(node)
                 path = estate.files.paths_of(node)[0]
                 edits.append(DataEdit(entry.file, Act.PUT, path, json.dumps(values), is_shared=True))
@@ -631,9 +635,9 @@ def _range_nodes(table: Node | None) -> Iterator[ScalarNode]:
         yield from (value for _, value in table.pairs() if isinstance(value, ScalarNode))
 
 
-def _kept(bounds: re.Match[str], numbers: set[int]) -> list[str]:
+def _kept_range_values(bounds: re.Match[str], numbers: set[int]) -> list[str]:
     values = range(int(bounds[1]), int(bounds[2]) + 1)
-    if len(values) <= _SHORT:
+    if len(values) <= _SHORT_RANGE:
         return []
-    kept = {*values[:_KEPT], *(number for number in numbers if number in values)}
+    kept = {*values[:_KEPT_OF_RANGE], *(number for number in numbers if number in values)}
     return [str(number).zfill(len(bounds[1])) for number in sorted(kept)]

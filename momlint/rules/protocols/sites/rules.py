@@ -30,7 +30,7 @@ from momlint.findings.verdict import Property, counted_engine_use
 from momlint.model.topology.places import delivery_places
 from momlint.model.topology.validation.nearest import did_you_mean
 from momlint.rules.interface import Outcome, Request, verdicts
-from momlint.rules.protocols.sites.queries import drafts
+from momlint.rules.protocols.sites.queries import FailoverCheck, drafts
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
@@ -76,7 +76,6 @@ class DeliveryAnalysis:
 
     def __init__(self, loaded: LoadedTopology, request: Request) -> None:
         from momlint.rules.protocols.sites.model import read, tree_of
-        from momlint.rules.protocols.sites.queries import FailoverCheck
 
         self.loaded = loaded
         self.request = request

@@ -25,6 +25,47 @@ Counter: TypeAlias = tuple[str | int, ...]
 FaultInstance: TypeAlias = tuple[Fault, tuple[int, ...], tuple[int, ...]]
 
 
+class Slice(NamedTuple):
+    """A part of the state space that is searched separately. `failing` holds (site, maximum failures) pairs."""
+
+    script: Script
+    watched: tuple[int, ...]
+    failing: tuple[tuple[int, int], ...]
+
+
+def slices(world: FailoverModel, pairs_only: bool = False) -> Iterator[Slice]:
+    """Yield the failover scenarios to search, those with the fewest events first, and skip equivalent ones.
+
+    With `pairs_only`, yield only slices that watch two subscribers.
+    """
+    seen: set[object] = set()
+    subscribers = [number for number, member in enumerate(world.members) if member.subscribes and member.checked]
+    groups: list[tuple[int, ...]] = [] if pairs_only else [(subscriber,) for subscriber in subscribers]
+    if world.order == "total" and not world.safeguards.counters:
+        # Pairs matter only here: with replicated counters, the sequence numbers give all subscribers the same order.
+        groups += list(combinations(subscribers, 2))
+    has_replicated_counters = world.safeguards.counters and world.order != "none"
+    for script in scripts(world):
+        topics = {topic for _, topic in script}
+        for watched in groups:
+            if not all(topics & world.members[subscriber].subscribes for subscriber in watched):
+                continue
+            if (
+                has_replicated_counters
+                and len(script) == 2
+                and all(topic in world.members[watched[0]].subscribes for _, topic in script)
+            ):
+                continue  # A one-event script already finds any such loss.
+            if len(watched) == 2 and not _common(world, script, watched):
+                continue
+            for failing in _failing(world, sites_of(world, script, watched)):
+                part = Slice(script, watched, failing)
+                key = _key(world, part)
+                if key not in seen:
+                    seen.add(key)
+                    yield part
+
+
 class SliceModel:
     """The sites, routes and protocol conditions of one failover scenario."""
 
@@ -223,47 +264,6 @@ class SliceModel:
         if self.world.numbering == "link" and event not in broker.passed:
             return ()  # Another event used this number, so the broker treats this one as a duplicate.
         return self.onward[event][site]
-
-
-class Slice(NamedTuple):
-    """A part of the state space that is searched separately. `failing` holds (site, maximum failures) pairs."""
-
-    script: Script
-    watched: tuple[int, ...]
-    failing: tuple[tuple[int, int], ...]
-
-
-def slices(world: FailoverModel, pairs_only: bool = False) -> Iterator[Slice]:
-    """Yield the failover scenarios to search, those with the fewest events first, and skip equivalent ones.
-
-    With `pairs_only`, yield only slices that watch two subscribers.
-    """
-    seen: set[object] = set()
-    subscribers = [number for number, member in enumerate(world.members) if member.subscribes and member.checked]
-    groups: list[tuple[int, ...]] = [] if pairs_only else [(subscriber,) for subscriber in subscribers]
-    if world.order == "total" and not world.safeguards.counters:
-        # Pairs matter only here: with replicated counters, the sequence numbers give all subscribers the same order.
-        groups += list(combinations(subscribers, 2))
-    has_replicated_counters = world.safeguards.counters and world.order != "none"
-    for script in scripts(world):
-        topics = {topic for _, topic in script}
-        for watched in groups:
-            if not all(topics & world.members[subscriber].subscribes for subscriber in watched):
-                continue
-            if (
-                has_replicated_counters
-                and len(script) == 2
-                and all(topic in world.members[watched[0]].subscribes for _, topic in script)
-            ):
-                continue  # A one-event script already finds any such loss.
-            if len(watched) == 2 and not _common(world, script, watched):
-                continue
-            for failing in _failing(world, sites_of(world, script, watched)):
-                part = Slice(script, watched, failing)
-                key = _key(world, part)
-                if key not in seen:
-                    seen.add(key)
-                    yield part
 
 
 def _common(world: FailoverModel, script: Script, watched: tuple[int, ...]) -> bool:
