@@ -149,7 +149,7 @@ class RelatedDraft:
 
 
 #: The kind and identity of an object that a finding refers to, such as ``("row", 12)`` or ``("hop", 1, 2)``. Only
-#: `momlint.checking.suppressions` uses it.
+#: `momlint.checking.precedence` uses it.
 Subject: TypeAlias = tuple[str | int, ...]
 #: An undelivered route: the publisher's name or an empty string, the subscriber's name, and where it is required.
 RouteKey: TypeAlias = tuple[str, str, Place]

@@ -79,7 +79,7 @@ def test_plan_reports_the_missing_extra_before_planning(
     def never(*arguments: object) -> None:
         raise AssertionError("planned, and could not write it")
 
-    monkeypatch.setattr("momlint.plan.recovery.tables.plan_into", never, raising=False)
+    monkeypatch.setattr("momlint.run.workers.recovery_jobs.plan_into", never)
     before = (topology / "a.mom.yaml").read_bytes()
     ran = run("plan", "a.mom.yaml", "--output", name, *more)
     expected = f'momlint: error: {name} cannot be written: {no_pyarrow}; run `pip install "pyarrow>=15"` '

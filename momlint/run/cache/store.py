@@ -21,6 +21,7 @@ from typing import Any
 from momlint.base.access import MEGABYTE, read_regular
 from momlint.base.loading import load
 from momlint.base.phrasing import Phrase
+from momlint.findings import Fix, Repair, RepairEdit
 from momlint.findings.masking import mask
 from momlint.readers import caching
 
@@ -43,6 +44,8 @@ _MODULES = frozenset(
         "momlint.findings.verdict",
     )
 )
+#: A result with a repair or a fix is not stored.
+_UNSTORED = (Fix, Repair, RepairEdit)
 _COLLECTIONS: dict[str, type] = {kind.__name__: kind for kind in (list, tuple, set, frozenset)}
 _MAX_LAZY_ITEMS = 1000
 NUMBERS = (int, float, bool, type(None))
@@ -124,7 +127,7 @@ def _is_lazy_tuple(value: object) -> bool:
 
 
 def _is_record(kind: object) -> bool:
-    if not isinstance(kind, type) or kind.__module__ not in _MODULES:
+    if not isinstance(kind, type) or kind.__module__ not in _MODULES or kind in _UNSTORED:
         return False
     return issubclass(kind, tuple | enum.Enum) or dataclasses.is_dataclass(kind)
 

@@ -253,7 +253,7 @@ def test_routed_topology_does_not_import_pubsub() -> None:
     code = (
         "import sys; from momlint.cli import main\n"
         "main(['check', '--quiet', 'examples/topologies/triangle/topology.yaml'])\n"
-        "print([name for name in sys.modules if name.startswith('momlint.analysers.clients')])"
+        "print([name for name in sys.modules if name.startswith('momlint.rules.protocols.clients')])"
     )
     done = subprocess.run(
         [sys.executable, "-c", code], cwd=CHECKOUT, capture_output=True, text=True, check=True, timeout=HANG_SECONDS

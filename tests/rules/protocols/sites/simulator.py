@@ -1,6 +1,6 @@
 """Explores every interleaving of a few events in a tree of sites, as an oracle for starvation.
 
-It follows the language reference and shares no code with `momlint.analysers.sites`. Publishers send events in script
+It follows the language reference and shares no code with the checker of sites. Publishers send events in script
 order, and messages between sites arrive in any order. With a sequencer, events are numbered in publisher order before
 they are sent. A site delivers in sequence. It forwards on arrival, or in sequence with per-link numbering.
 """

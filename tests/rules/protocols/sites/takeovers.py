@@ -1,7 +1,7 @@
 """Replays failover counterexamples as an independent oracle and records the deliveries.
 
 It follows docs/routed/check-event-ordering.md, stores relations rather than broker objects, and shares only data types
-with `momlint.analysers.sites`. An invalid step raises `AssertionError`.
+with the checker of sites. An invalid step raises `AssertionError`.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Tests on random designs that the two failover engines agree and that their counterexamples are valid.
 
 Each counterexample is replayed by the oracle in `tests.rules.protocols.sites.takeovers` and by
-`momlint.analysers.simulation`.
+`momlint.tools.simulation`.
 """
 
 from __future__ import annotations
