@@ -23,7 +23,6 @@ from tests.support.budget import seeds
 from tests.support.reductions import forced_reductions
 
 CI_SEEDS = seeds(8)
-_BRIDGED = "momlint.analysers.bridged"
 #: The findings that show one example of several loops or duplicates. A reduced search may meet another one first.
 _EXAMPLES = {"MOM801", "MOM802", "MOM804", "MOM807"}
 #: The findings that name one of the routes that a failure interrupts. It may be any of them.
@@ -47,22 +46,32 @@ class Mode(NamedTuple):
 
 
 MODES = {
-    "graph": Mode("graph", usual=("listing.LIST_FROM",), patches=(("failure_search.twin_failures._MANY_FAILURES", 0),)),
+    "graph": Mode(
+        "graph",
+        usual=("tolerated_failures.LIST_FROM",),
+        patches=(("momlint.prove.bridged.failures.tolerated_failures._MANY_FAILURES", 0),),
+    ),
     "listed": Mode(
         "auto",
-        usual=("screened_colours.SCREEN_FROM",),
+        usual=("colours.SCREEN_FROM",),
         patches=(
-            ("propagation.probing._PATIENCE", 1),
-            ("propagation.reduction._MAX_SUSPECTS", 1),
-            ("fault_tolerance.bases._MAX_KEPT", 1),
+            ("momlint.prove.bridged.loops.shards._PATIENCE", 1),
+            ("momlint.prove.bridged.reductions.regions._MAX_SUSPECTS", 1),
+            ("momlint.prove.bridged.failures.colours._MAX_KEPT", 1),
         ),
     ),
-    "screened": Mode("auto", usual=("listing.LIST_FROM",), patches=(("failure_search.screening.MAX_BLOCKS", 2),)),
+    "screened": Mode(
+        "auto",
+        usual=("tolerated_failures.LIST_FROM",),
+        patches=(("momlint.prove.bridged.failures.screening.MAX_BLOCKS", 2),),
+    ),
     "screened, unpruned": Mode(
-        "auto", usual=("listing.LIST_FROM", "outcomes.REDUCE_FROM", "violation_search.PRUNE_FROM")
+        "auto", usual=("tolerated_failures.LIST_FROM", "search.REDUCE_FROM", "survival.PRUNE_FROM")
     ),
     "abandoned": Mode(
-        "auto", usual=("listing.LIST_FROM",), patches=(("failure_search.suspects.FailureSearch", _AbandonedSearch),)
+        "auto",
+        usual=("tolerated_failures.LIST_FROM",),
+        patches=(("momlint.prove.bridged.failures.tolerated_failures.FailureSearch", _AbandonedSearch),),
     ),
 }
 
@@ -78,7 +87,7 @@ def check(document, engine):
 def check_reduced(document, mode):
     with forced_reductions(usual=mode.usual), pytest.MonkeyPatch.context() as patch:
         for name, value in mode.patches:
-            patch.setattr(f"{_BRIDGED}.{name}", value)
+            patch.setattr(name, value)
         return check(document, mode.engine)
 
 

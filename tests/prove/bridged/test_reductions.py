@@ -46,14 +46,14 @@ A_BLOCK = 60
 @pytest.fixture(autouse=True)
 def reduce_everything(monkeypatch: pytest.MonkeyPatch) -> None:
     for name in (
-        "propagation.outcomes.REDUCE_FROM",
-        "propagation.reduction.WITNESS_ORIGINS",
-        "propagation.probing.PROBE_FROM",
-        "search.scope.FEW",
-        "loops.traffic.LOCAL_FROM",
-        "deliveries.undelivered.UNREDUCED_UP_TO",
+        "momlint.prove.bridged.loops.search.REDUCE_FROM",
+        "momlint.prove.bridged.reductions.regions.WITNESS_ORIGINS",
+        "momlint.prove.bridged.loops.shards.PROBE_FROM",
+        "momlint.prove.bridged.graph.forwarding.FEW",
+        "momlint.rules.bridged.loops.link_edits.LOCAL_FROM",
+        "momlint.prove.bridged.deliveries.subscriptions.UNREDUCED_UP_TO",
     ):
-        monkeypatch.setattr(f"momlint.analysers.bridged.{name}", 0)
+        monkeypatch.setattr(name, 0)
 
 
 def random_topology(rng: random.Random, generate: Callable[..., str]) -> str:

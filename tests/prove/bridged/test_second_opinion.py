@@ -121,8 +121,11 @@ def check(text: str, **options) -> Report:
 
 
 def reduce_everything(monkeypatch: pytest.MonkeyPatch) -> None:
-    for name in ("propagation.outcomes.REDUCE_FROM", "fault_tolerance.violation_search.PRUNE_FROM"):
-        monkeypatch.setattr(f"momlint.analysers.bridged.{name}", 0)
+    for name in (
+        "momlint.prove.bridged.loops.search.REDUCE_FROM",
+        "momlint.prove.bridged.failures.survival.PRUNE_FROM",
+    ):
+        monkeypatch.setattr(name, 0)
 
 
 def test_a_leaf_that_shares_its_site_has_no_twin(monkeypatch):
