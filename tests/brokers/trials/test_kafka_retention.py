@@ -1,4 +1,4 @@
-"""A real MirrorMaker gives each mirror the retention that `readers.products.kafka.clustering.copied_retention` says."""
+"""A real MirrorMaker gives each mirror the retention that `readers.products.kafka.clustering.mirrored_topics` says."""
 
 import re
 from contextlib import ExitStack

@@ -146,7 +146,7 @@ def _part(value: Attribute, step: str) -> Attribute:
 def joinable(member: StackMember, service: str = "") -> Joinable:
     """Return the record by which the inputs of a run find the members. `service` names the member's own service."""
     return Joinable(
-        summarise=f"{_JOINING}.summarising:summarise",
+        summarise=f"{_JOINING}.members:summarise",
         plan=f"{_JOINING}.planning:plan",
         join=f"{_JOINING}.merging:join",
         member=member,
