@@ -19,7 +19,8 @@ import numpy as np
 
 from bench.papers.chart import Line, line_chart
 from momlint.findings import Place
-from momlint.model.topology.resolved import Broker, Link, Tolerate, Topology
+from momlint.model.topology.resolved import Broker, Link, Topology
+from momlint.model.topology.tolerated import Tolerate
 from momlint.plan.recovery.tables import plan
 from momlint.plan.recovery.write import write_recovery
 

@@ -31,7 +31,7 @@ import numpy as np
 from bench.papers.bench_condense import DEGREE, regular_topology
 from momlint.base.access import Access
 from momlint.checking.reading import open_bytes
-from momlint.model.topology.sections.simulation_model import CablesEntry, OspfEntry, PcrtEntry, RrlEntry
+from momlint.model.topology.sections.protocols import CablesEntry, OspfEntry, PcrtEntry, RrlEntry
 from momlint.tools.simulation.recovery import PROTOCOLS, RecoveryOutcome, layers_of, recover
 from momlint.tools.simulation.routers import (
     NO_HOP,

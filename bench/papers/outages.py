@@ -9,7 +9,7 @@ from statistics import mean, median
 from bench.papers.bench_recovery import EXAMPLES, known, six
 from bench.papers.examples import spaced
 from bench.papers.results import Result, Settings, compared, ranked
-from momlint.model.topology.sections.simulation_model import OspfEntry
+from momlint.model.topology.sections.protocols import OspfEntry
 from momlint.tools.simulation.plots import plot_recovery
 from momlint.tools.simulation.recovery import RecoveryOutcome, recover
 from momlint.tools.simulation.scripts import read_faults

@@ -234,7 +234,7 @@ def report_misspelt_ignores(result: FileResult, loaded: LoadedTopology, options:
         entries = checked.model.ignore if checked.model else None
         for position, entry in enumerate(entries or ()):
             if entry.code.islower() and options.selector_named(entry.code) == entry.code:
-                from momlint.model.topology.places.entry_places import ignored_code_place
+                from momlint.model.topology.places import ignored_code_place
                 from momlint.model.topology.validation.nearest import did_you_mean
 
                 message = phrase("unknown-rule", name=entry.code, hint=did_you_mean(entry.code, built_in_names()))

@@ -16,7 +16,7 @@ from momlint.checking.options import covers
 from momlint.checking.pipeline import ALONE, open_input
 from momlint.checking.suppressions import CHANGE_RULES
 from momlint.findings import RENAMED_RULES, Finding, Position, Related, Span
-from momlint.model.network.comments import suppressions_of
+from momlint.model.network.ignore_comments import suppressions_of
 from momlint.model.opened import Opened
 from momlint.model.units import Unit
 from momlint.source.comments import Suppression

@@ -291,7 +291,7 @@ class FactChange(NamedTuple):
 
     A ``store`` is declared or not, or has another value of a `setting`. A ``right`` lets its `holder` apply an `action`
     to the names. A ``binding`` brings them to its `holder`. A ``policy`` applies the setting `holder` to them.
-    See `momlint.model.network.facts.Ability` for the other fields.
+    See `momlint.model.network.declared_facts.Ability` for the other fields.
     """
 
     kind: FactKind

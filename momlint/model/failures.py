@@ -23,9 +23,9 @@ from typing import TYPE_CHECKING, NamedTuple, Protocol, TypeAlias
 from momlint.base.decimals import decimal_of
 from momlint.base.phrasing import joined, phrase
 from momlint.findings.change_records import Overrun
-from momlint.model.topology.resolved import Tolerate, Topology
+from momlint.model.topology.resolved import Topology
 from momlint.model.topology.takeover import Role
-from momlint.model.topology.tolerated import ToleratedCase, subsets, weighted_overlaps
+from momlint.model.topology.tolerated import Tolerate, ToleratedCase, subsets, weighted_overlaps
 
 if TYPE_CHECKING:
     from momlint.model.topology.resolved import Topic

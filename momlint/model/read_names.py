@@ -93,7 +93,7 @@ def addresses_in(network: Network) -> Iterator[str]:
 
 def passwords_in(network: Network) -> Iterator[str]:
     """Yield the passwords that links and clients send, and those that brokers keep in clear text."""
-    from momlint.model.network.passwords import PlainPassword  # a topology file needs no network
+    from momlint.model.network.users import PlainPassword  # a topology file needs no network
 
     connections = [connection for broker in network.brokers.values() for connection in broker.connections]
     for application in network.attached.applications:

@@ -1,12 +1,23 @@
-"""Defines the list that ``render --to compose`` keeps in the folder of a design's files."""
+"""Defines the list that ``render --to compose`` keeps in the folder of a design's files.
+
+Defines what the list of a written folder records about the running brokers.
+
+An item is one thing that outlasts a run of ``render``, such as a volume, a stream or a login:
+
+    {"stream": {"hub/ORDERS": {"replicas": 3}, "hub/AUDIT": {"replicas": 1, "retired": true}}}
+
+An owner may render five times and deploy once, so the brokers may have the items of any earlier run. An item that the
+design has lost therefore stays in the record with its last values, and is marked as retired.
+"""
 
 from __future__ import annotations
 
 import hashlib
 import json
 import posixpath
+from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, TypeAlias
 
 COMPOSE_FILE: Final = "compose.yaml"
 LIST_FILE: Final = "momlint-files.json"
@@ -17,6 +28,12 @@ UNSUBSCRIBING_PREFIX: Final = "$SYS/unsubscribe/"
 #: The program of the job that applies the plan of a Kafka cluster.
 KAFKA_JOB: Final = "apply-plan.sh"
 LIST_VERSION: Final = 2
+
+#: The fields of an item. Each value is one of JSON, so write a list and not a tuple.
+Values: TypeAlias = Mapping[str, Any]
+#: The items by their kind and name.
+RecordedPlan: TypeAlias = Mapping[str, Mapping[str, Values]]
+RETIRED: Final = "retired"
 
 
 class InvalidList(Exception):
@@ -36,7 +53,7 @@ class FileList:
     design_digest: str = ""
     #: The node ids and ports, by their series and server.
     numbers: dict[str, dict[str, int]] = field(default_factory=dict)
-    #: See `momlint.model.recorded_plan`.
+    #: See `momlint.model.written_files`.
     plan: dict[str, dict[str, dict[str, Any]]] = field(default_factory=dict)
     files: dict[str, str] = field(default_factory=dict)
     #: Only while a run writes: the digests of the files that it replaces or removes.
@@ -112,3 +129,8 @@ def is_inside(path: str) -> bool:
     """Return whether a path with ``/`` separators stays in its folder on every system."""
     parts = path.split("/")
     return all(part not in ("", ".", "..") for part in parts) and not any(sign in path for sign in "\\:\0")
+
+
+def is_retired(values: Values) -> bool:
+    """Return whether the last run's design no longer had an item."""
+    return bool(values.get(RETIRED))

@@ -51,9 +51,8 @@ from momlint.model.facts.settings import ProductSetting
 from momlint.model.network.addresses import read_address
 from momlint.model.network.locations import At
 from momlint.model.topology.covering import is_filter
-from momlint.model.topology.guards import Guard
 from momlint.model.topology.load import LoadedTopology
-from momlint.model.topology.resolved import Link
+from momlint.model.topology.resolved import Guard, Link
 from momlint.prove.bridged.graph.arrivals import Followed, Follower
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.prove.bridged.reductions.topics import Signature
@@ -61,9 +60,9 @@ from momlint.prove.bridged.stores.routes import RouteEnds, RouteFinder
 
 if TYPE_CHECKING:
     from momlint.model.facts.images import Image
-    from momlint.model.recorded_plan import RecordedPlan
     from momlint.model.topology.model import BrokerEntry
     from momlint.model.topology.sections.links import LinkEntry
+    from momlint.model.written_files import RecordedPlan
 
 
 #: When clients need a setting: in any ``replicated`` cluster, for a ``durable`` entry, or if its subscribers can meet

@@ -24,9 +24,9 @@ from typing import Literal, NamedTuple
 from momlint.base.phrasing import joined, phrase, reworded
 from momlint.findings import Place
 from momlint.model.topology.membership import ClusterMembership, declared_members
-from momlint.model.topology.resolved import Colour, Tolerate, Topology
+from momlint.model.topology.resolved import Colour, Topology
 from momlint.model.topology.takeover import ROLES, Role, targets_of
-from momlint.model.topology.tolerated import ToleratedCase
+from momlint.model.topology.tolerated import Tolerate, ToleratedCase
 
 
 class RouteEnd(NamedTuple):

@@ -27,7 +27,7 @@ from momlint.source.workspace import ReadTimeout, Workspace, attempt
 
 if TYPE_CHECKING:
     from momlint.base.spelling import SuggestedEdit
-    from momlint.model.network.designed import DesignedLink
+    from momlint.model.network.designed_links import DesignedLink
     from momlint.model.network.linking import Assumption
     from momlint.model.network.lowering import Lowered
     from momlint.model.opened import Opened

@@ -12,7 +12,7 @@ from momlint.model.topology.resolved import Topology
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
-    from momlint.model.topology.resolved_tables import RecoveryRow, TableRow
+    from momlint.model.topology.resolved import RecoveryRow, TableRow
 
 
 #: The kind of an existing line, or of a line to add.

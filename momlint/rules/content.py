@@ -21,8 +21,7 @@ from momlint.model.network.locations import At
 from momlint.model.network.model import Cause
 from momlint.model.network.network import Link
 from momlint.model.topology.load import LoadedTopology
-from momlint.model.topology.resolved import Topic
-from momlint.model.topology.resolved_messages import RequiredMessage
+from momlint.model.topology.resolved import RequiredMessage, Topic
 from momlint.prove.conclusions import Ledger
 from momlint.prove.content import (
     Arrives,

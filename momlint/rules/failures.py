@@ -20,10 +20,11 @@ from typing import Final, TypeAlias
 from momlint.base.phrasing import counted, listed, phrase
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
 from momlint.findings.routes import RouteSet
-from momlint.model.topology.resolved import Colour, Link, Tolerate, Topic, Topology
+from momlint.model.topology.resolved import Colour, Link, Topic, Topology
 from momlint.model.topology.service_levels import ServiceLevel, service_levels
 from momlint.model.topology.short_forms.empty_entries import needless_fallback
 from momlint.model.topology.takeover import ROLES, Role, targets_of
+from momlint.model.topology.tolerated import Tolerate
 from momlint.prove.exemptions import BrokerLosses, ClientLosses, CutRoutes, Loss, RouteEnds
 from momlint.rules.wording import outside_sites, outside_zones
 

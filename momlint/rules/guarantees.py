@@ -36,7 +36,8 @@ from momlint.rules.wording import covered_losses
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
-    from momlint.model.topology.resolved import Tolerate, Topic, Topology
+    from momlint.model.topology.resolved import Topic, Topology
+    from momlint.model.topology.tolerated import Tolerate
     from momlint.rules.interface import Outcome
 
 Number = TypeVar("Number", int, float)

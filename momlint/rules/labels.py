@@ -23,7 +23,7 @@ from momlint.findings import Draft, Place, RelatedDraft
 from momlint.model.topology.label_typos import SlipIndex
 from momlint.model.topology.sections.selector_text import ATTRIBUTE
 from momlint.model.topology.short_forms.cells import folded, loose_forms, visible
-from momlint.model.topology.written_nodes import label_place
+from momlint.model.topology.written_entries import label_place
 from momlint.source.yaml_nodes import MappingNode, Node, ScalarNode, SequenceNode
 
 if TYPE_CHECKING:

@@ -25,7 +25,7 @@ from momlint.model.topology.service_levels import ServiceLevel, default_tolerate
 from momlint.model.topology.tolerated import FailureLimit, describe_cases
 
 if TYPE_CHECKING:
-    from momlint.model.topology.resolved import Tolerate
+    from momlint.model.topology.tolerated import Tolerate
 #: The word for one process of a cluster, by the syntax of its topics.
 _SERVER_NOUNS = {"kafka": "broker", "amqp": "node"}
 

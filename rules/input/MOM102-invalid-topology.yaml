@@ -7,8 +7,8 @@ reported_by:
   - model/formulas/reading.py
   - model/recovery/csv.py
   - model/recovery/read.py
+  - model/topology/filter_mistakes.py
   - model/topology/includes.py
-  - model/topology/invalid_filters.py
   - model/topology/load.py
   - model/topology/requirements/dividing.py
   - model/topology/requirements/required_messages.py

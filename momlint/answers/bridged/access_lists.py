@@ -15,7 +15,7 @@ from momlint.model.bridged.filters import Language, SearchLanguage
 from momlint.model.bridged.topic_sets import Constrained, Constraint, TopicSets, whole
 from momlint.model.facts.clients import Filters
 from momlint.model.facts.syntaxes import SYNTAXES
-from momlint.model.network.facts import NameRule, RuleSyntax
+from momlint.model.network.declared_facts import NameRule, RuleSyntax
 
 
 class Surplus(NamedTuple):

@@ -21,9 +21,10 @@ from momlint.model.bridged.scenarios import Moves, Scenario, is_tolerated, split
 from momlint.model.bridged.stores import ClusterStore, RequiredStores
 from momlint.model.bridged.topic_sets import TopicSets
 from momlint.model.facts.stores import Store
-from momlint.model.topology.resolved import Tolerate, Topology
+from momlint.model.topology.resolved import Topology
 from momlint.model.topology.resolved_clients import ClientEnd
 from momlint.model.topology.service_levels import default_tolerate
+from momlint.model.topology.tolerated import Tolerate
 from momlint.prove.bridged.confirm import Engines
 from momlint.prove.bridged.deliveries.violations import DeliveryVerdict
 from momlint.prove.bridged.failures.exemptions import RequiredPublishers, RouteGroup, ScenarioExemptions

@@ -44,7 +44,8 @@ if TYPE_CHECKING:
         Travelling,
     )
     from momlint.findings import Witness
-    from momlint.model.topology.resolved import Tolerate, Topology
+    from momlint.model.topology.resolved import Topology
+    from momlint.model.topology.tolerated import Tolerate
 
 
 #: This many routes between two brokers are searched for a lost message.

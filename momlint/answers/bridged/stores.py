@@ -24,9 +24,10 @@ from momlint.model.facts.amounts import duration_text, rate_text
 from momlint.model.facts.stores import majority
 from momlint.model.topology.exchanges import exchanges_of
 from momlint.model.topology.load import LoadedTopology
-from momlint.model.topology.resolved import QueueSubscriber, Tolerate, Topic, Topology
+from momlint.model.topology.resolved import QueueSubscriber, Topic, Topology
 from momlint.model.topology.service_levels import default_tolerate, has_service_levels, union_of
 from momlint.model.topology.takeover import targets_of
+from momlint.model.topology.tolerated import Tolerate
 from momlint.plan.design import Design, design_of, is_left_out
 from momlint.plan.kafka.plan import kafka_plan
 from momlint.plan.nats.plan import NatsPlan

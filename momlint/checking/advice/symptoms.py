@@ -26,7 +26,7 @@ from momlint.findings import Finding, plainest_first
 from momlint.findings.root_causes import CountedCut, CutExtent
 from momlint.model.failures import Failure
 from momlint.model.topology.takeover import Role, server_of
-from momlint.model.topology.written_nodes import WrittenNode, written_nodes
+from momlint.model.topology.written_entries import WrittenNode, written_nodes
 from momlint.source.patching import comments
 
 if TYPE_CHECKING:

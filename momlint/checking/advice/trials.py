@@ -43,7 +43,7 @@ from momlint.findings.baseline import Baseline
 from momlint.findings.meaning import FindingRole
 from momlint.findings.wording import without_lines
 from momlint.model.opened import Opened
-from momlint.model.topology.written_nodes import requirement_path
+from momlint.model.topology.written_entries import requirement_path
 from momlint.model.units import Deployment, Unit
 from momlint.prove.options import size_of
 from momlint.readers.inputs.kinds import TOPOLOGY

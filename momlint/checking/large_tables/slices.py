@@ -57,7 +57,7 @@ from momlint.model.topology.includes import DocumentReader, filled_documents
 from momlint.model.topology.loaded import LoadedTopology
 from momlint.model.topology.short_forms.row_accounts import Fate
 from momlint.model.topology.short_forms.row_tables import TableFiles
-from momlint.model.topology.written_nodes import written_path
+from momlint.model.topology.written_entries import written_path
 from momlint.source.garbage_collector import collecting_afterwards
 from momlint.source.large_tables import CsvPart, LargeTable, TablePart, lines_of
 from momlint.source.reader import read_any

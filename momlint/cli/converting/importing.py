@@ -23,7 +23,7 @@ from momlint.findings.masking.lengths import before_masks
 from momlint.findings.masking.understood import excerpt_lines, texts_of
 from momlint.model.facts.durability import worst
 from momlint.model.facts.forwarding import FORWARDING, LINK_KINDS, LINK_READERS, KindName
-from momlint.model.network.designed import DesignedLink
+from momlint.model.network.designed_links import DesignedLink
 from momlint.model.network.export import KindLines, Quote, link_lines, source_line, written_keys
 from momlint.model.network.lowering import Lowered
 from momlint.model.network.network import Link, Network

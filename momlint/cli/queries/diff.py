@@ -48,7 +48,7 @@ from momlint.deployments.changes.effects.check import ChangeEffects
 from momlint.findings import Report, Severity
 from momlint.findings.change_records import AppliedEffect, ChangedLine, ComparedClasses, Comparison, Review
 from momlint.findings.verdict import State
-from momlint.model.network.facts import reading_all_grants
+from momlint.model.network.declared_facts import reading_all_grants
 from momlint.model.opened import Opened
 from momlint.model.topology import Topology as ResolvedTopology
 from momlint.readers.inputs.discovery.discover import STDIN

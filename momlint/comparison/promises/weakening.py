@@ -27,7 +27,7 @@ from momlint.findings.catalogue import rule_names, selector_named
 from momlint.model.formulas.syntax import Binary, ConstantNode, FormulaError, NameNode, Node, SetNode, Unary, parse
 from momlint.model.topology import LoadedTopology
 from momlint.model.topology.covering import covers
-from momlint.model.topology.places.entry_places import ignored_code_place
+from momlint.model.topology.places import ignored_code_place
 from momlint.model.topology.resolved import Spec
 
 #: Longer formulas are only compared as texts, which limits the depth of the recursion.

@@ -14,8 +14,8 @@ from enum import Enum, auto
 from typing import Any, Final, NamedTuple, TypeAlias
 
 from momlint.findings import Place
-from momlint.model.recorded_plan import RETIRED, RecordedPlan, Values, is_retired
 from momlint.model.topology.resolved import Topology
+from momlint.model.written_files import RETIRED, RecordedPlan, Values, is_retired
 
 #: The way that is open after every refusal.
 NEW_FOLDER: Final = "write the design to a new folder with `-o`, whose brokers start empty"

@@ -18,8 +18,8 @@ from momlint.deployments.plans.comparison import (
     Rule,
     StoreName,
 )
-from momlint.model.recorded_plan import Values
 from momlint.model.topology.covering import TopicIndex, covers, is_filter
+from momlint.model.written_files import Values
 from momlint.plan.kafka import records
 from momlint.plan.kafka.records import PlannedCluster, PlannedFlow
 from momlint.plan.kafka.topics import Retention, TopicKey, default_retention, duration

@@ -30,8 +30,8 @@ from momlint.deployments.plans.comparison import (
     StoreName,
 )
 from momlint.findings import Place
-from momlint.model.recorded_plan import Values, is_retired
 from momlint.model.topology.covering import TopicIndex
+from momlint.model.written_files import Values, is_retired
 from momlint.plan.design import servers_of
 from momlint.plan.nats.connections import deliver_prefix
 from momlint.plan.nats.plan import NatsPlan, Supercluster, rack_tag

@@ -30,8 +30,8 @@ from momlint.deployments.plans.comparison import (
 )
 from momlint.findings import Place
 from momlint.model.facts.queue_limits import LIMIT_KEYS, QUEUE_RULES
-from momlint.model.recorded_plan import RecordedPlan, Values, is_retired
 from momlint.model.topology.exchanges import Exchanges
+from momlint.model.written_files import RecordedPlan, Values, is_retired
 from momlint.plan.design import Design
 from momlint.plan.rabbitmq import objects as record
 from momlint.plan.rabbitmq.definitions import Plan

@@ -46,9 +46,9 @@ from momlint.model.facts.choices import Choice
 from momlint.model.facts.selectors import LinkSelector
 from momlint.model.facts.stores import Store
 from momlint.model.facts.wiring import Wiring
-from momlint.model.topology.guards import Guard
 from momlint.model.topology.membership import ClusterMembership
-from momlint.model.topology.resolved import Broker, Link, Tolerate, Topic, Topology
+from momlint.model.topology.resolved import Broker, Guard, Link, Topic, Topology
+from momlint.model.topology.tolerated import Tolerate
 
 #: Milliseconds. Whole numbers stay integers, which are faster to add.
 Time: TypeAlias = int | Fraction

@@ -21,9 +21,9 @@ from momlint.model.bridged.network import Arc, BridgedNetwork
 from momlint.model.bridged.subscriptions import Need
 from momlint.model.failures import FailureCounter
 from momlint.model.topology.covered_failures import covers_colour
-from momlint.model.topology.resolved import Colour, Link, Tolerate
+from momlint.model.topology.resolved import Colour, Link
 from momlint.model.topology.takeover import ROLES, Role, split_brokers, targets_of
-from momlint.model.topology.tolerated import FailureLimit, ToleratedCase
+from momlint.model.topology.tolerated import FailureLimit, Tolerate, ToleratedCase
 
 #: The maximum number of failure scenarios to search.
 MAX_FAILURES = 500

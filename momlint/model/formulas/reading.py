@@ -51,7 +51,7 @@ from momlint.model.formulas.vocabulary import (
     names_of,
     with_normal_operation,
 )
-from momlint.model.topology.invalid_filters import filter_mistake
+from momlint.model.topology.filter_mistakes import filter_mistake
 from momlint.model.topology.validation.nearest import did_you_mean
 
 if TYPE_CHECKING:

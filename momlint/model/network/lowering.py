@@ -22,7 +22,7 @@ from momlint.model.facts.stores import Cluster
 from momlint.model.facts.wiring import UNWIRED, Wiring
 from momlint.model.network.broker import Broker
 from momlint.model.network.choices import link_choices
-from momlint.model.network.comments import suppressions_of
+from momlint.model.network.ignore_comments import suppressions_of
 from momlint.model.network.locations import TOP, At
 from momlint.model.network.managed_services import node_names
 from momlint.model.network.model import Filter, Route

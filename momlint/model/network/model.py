@@ -143,7 +143,7 @@ class End(NamedTuple):
     addresses, a local end is at the route's own broker, and a remote end leads nowhere.
 
     An end with a `protocol` is a client of the destination `name`. The broker at that end decides which topics the name
-    stands for (see `momlint.model.network.attaching`).
+    stands for (see `momlint.model.network.linking`).
     """
 
     broker: str = ""

@@ -1,4 +1,9 @@
-"""The topic algebra of the products: matches, intersects and compares patterns.
+"""Divides the MQTT filters of a bridge into layers that have no overlaps inside them.
+
+A broker that sends a copy for each matching filter behaves as if each layer were a bridge of its own. The readers and
+the designs both use this.
+
+The topic algebra of the products: matches, intersects and compares patterns.
 
 A pattern is a tuple of words, as in AMQP. ``*`` matches one word and ``#`` matches any number of words. Callers use
 `quoted` to escape a literal word that looks like a wildcard. `FilterSyntax` compares the text of MQTT and NATS filters
@@ -7,12 +12,17 @@ in linear time, which is possible because only their last level can match severa
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Callable, Collection, Iterable
 from functools import lru_cache
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple, TypeAlias, TypeVar
 
 from momlint.base.word_index import WordIndex
 from momlint.model.facts.syntaxes import SYNTAXES, TopicSyntax
+
+Entry = TypeVar("Entry")
+
+#: The largest number of filters of one bridge that are tested for overlap.
+MAX_FILTERS: Final = 1_000
 
 #: The words of a pattern, or of a key.
 Words: TypeAlias = tuple[str, ...]
@@ -22,6 +32,90 @@ EVERYTHING: Final[Words] = ("#",)
 _MAX_PATTERNS: Final = 64
 #: The largest number of automaton states that the search for an example key visits.
 _MAX_STATES: Final = 20_000
+
+
+class FilterSyntax(NamedTuple):
+    """The separator and wildcards of a protocol. `single` matches one level, and `rest` all remaining levels.
+
+    With `matches_parent`, `rest` also matches no level. A leading wildcard matches no topic with a `reserved` prefix.
+    """
+
+    separator: str
+    single: str
+    rest: str
+    matches_parent: bool = False
+    reserved: tuple[str, ...] = ()
+
+    def covers(self, wide: str, narrow: str) -> bool:
+        """Return whether `wide` matches every topic that `narrow` matches."""
+        left, right = wide.split(self.separator), narrow.split(self.separator)
+        if narrow.startswith(self.reserved) and left[0] in (self.single, self.rest):
+            return False
+        for index, level in enumerate(left):
+            if level == self.rest:
+                return self.matches_parent or index < len(right)
+            if index >= len(right) or right[index] == self.rest or level not in (self.single, right[index]):
+                return False
+        return len(left) == len(right)
+
+    def overlap(self, pattern: str, other: str) -> bool:
+        """Return whether some topic matches both filters."""
+        return self.intersection(pattern, other) is not None
+
+    def intersection(self, pattern: str, other: str) -> str | None:
+        """Return the filter for the topics that match both filters, or None if there are none."""
+        if pattern.startswith(self.reserved) != other.startswith(self.reserved):
+            return None
+        left, right = pattern.split(self.separator), other.split(self.separator)
+        levels: list[str] = []
+        for first, second in zip(left, right, strict=False):
+            if self.rest in (first, second):
+                return self.separator.join(levels + (right if first == self.rest else left)[len(levels) :])
+            if first != second and self.single not in (first, second):
+                return None
+            levels.append(second if first == self.single else first)
+        extra = left[len(levels) :] or right[len(levels) :]
+        return self.separator.join(levels) if not extra or (self.matches_parent and extra == [self.rest]) else None
+
+
+def _filters_of(syntax: TopicSyntax) -> FilterSyntax:
+    reserved = ("$",) if syntax.has_dollar_topics else ()
+    return FilterSyntax(syntax.separator, syntax.single, syntax.rest, syntax.rest_matches_parent, reserved)
+
+
+#: The syntaxes in which only the last level of a valid filter can match several levels.
+LINEAR_FILTERS: Final = {
+    name: _filters_of(facts)
+    for name, facts in SYNTAXES.items()
+    if facts.inner_rest == "invalid" and not facts.has_key_expressions
+}
+MQTT_FILTERS: Final = LINEAR_FILTERS["mqtt"]
+_overlap = lru_cache(maxsize=1024)(MQTT_FILTERS.overlap)
+
+
+def may_overlap(patterns: Iterable[str]) -> bool:
+    """Return whether the levels before the first wildcard of one filter also begin another."""
+    starts = sorted([f"{pattern}/".partition("+")[0].partition("#")[0] for pattern in patterns])
+    return any(map(str.startswith, starts[1:], starts))
+
+
+def layers_of(groups: Iterable[list[Entry]], pattern_of: Callable[[Entry], str]) -> list[list[Entry]]:
+    """Put each group of filters into the first layer that it does not overlap."""
+    layers: list[list[Entry]] = []
+    for group in groups:
+        for layer in layers:
+            if not any(_overlap(pattern_of(entry), pattern_of(other)) for entry in group for other in layer):
+                layer.extend(group)
+                break
+        else:
+            layers.append([*group])
+    return layers
+
+
+def is_doubtful_overlap(earlier: str, later: str, *, renames_alike: bool) -> bool:
+    """Return whether two filters overlap, other than as a redundant filter (MOM805) or as the fix for one."""
+    is_exception = MQTT_FILTERS.covers(later, earlier) and not renames_alike
+    return _overlap(earlier, later) and not MQTT_FILTERS.covers(earlier, later) and not is_exception
 
 
 class TooMany(Exception):
@@ -238,60 +332,4 @@ def may_meet(ones: Iterable[Words], others: Collection[Words]) -> bool:
         return True
 
 
-class FilterSyntax(NamedTuple):
-    """The separator and wildcards of a protocol. `single` matches one level, and `rest` all remaining levels.
-
-    With `matches_parent`, `rest` also matches no level. A leading wildcard matches no topic with a `reserved` prefix.
-    """
-
-    separator: str
-    single: str
-    rest: str
-    matches_parent: bool = False
-    reserved: tuple[str, ...] = ()
-
-    def covers(self, wide: str, narrow: str) -> bool:
-        """Return whether `wide` matches every topic that `narrow` matches."""
-        left, right = wide.split(self.separator), narrow.split(self.separator)
-        if narrow.startswith(self.reserved) and left[0] in (self.single, self.rest):
-            return False
-        for index, level in enumerate(left):
-            if level == self.rest:
-                return self.matches_parent or index < len(right)
-            if index >= len(right) or right[index] == self.rest or level not in (self.single, right[index]):
-                return False
-        return len(left) == len(right)
-
-    def overlap(self, pattern: str, other: str) -> bool:
-        """Return whether some topic matches both filters."""
-        return self.intersection(pattern, other) is not None
-
-    def intersection(self, pattern: str, other: str) -> str | None:
-        """Return the filter for the topics that match both filters, or None if there are none."""
-        if pattern.startswith(self.reserved) != other.startswith(self.reserved):
-            return None
-        left, right = pattern.split(self.separator), other.split(self.separator)
-        levels: list[str] = []
-        for first, second in zip(left, right, strict=False):
-            if self.rest in (first, second):
-                return self.separator.join(levels + (right if first == self.rest else left)[len(levels) :])
-            if first != second and self.single not in (first, second):
-                return None
-            levels.append(second if first == self.single else first)
-        extra = left[len(levels) :] or right[len(levels) :]
-        return self.separator.join(levels) if not extra or (self.matches_parent and extra == [self.rest]) else None
-
-
-def _filters_of(syntax: TopicSyntax) -> FilterSyntax:
-    reserved = ("$",) if syntax.has_dollar_topics else ()
-    return FilterSyntax(syntax.separator, syntax.single, syntax.rest, syntax.rest_matches_parent, reserved)
-
-
-#: The syntaxes in which only the last level of a valid filter can match several levels.
-LINEAR_FILTERS: Final = {
-    name: _filters_of(facts)
-    for name, facts in SYNTAXES.items()
-    if facts.inner_rest == "invalid" and not facts.has_key_expressions
-}
-MQTT_FILTERS: Final = LINEAR_FILTERS["mqtt"]
 NATS_FILTERS: Final = LINEAR_FILTERS["nats"]

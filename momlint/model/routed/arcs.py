@@ -24,7 +24,8 @@ from momlint.model.topology.covered_failures import covers_colour
 from momlint.model.topology.tolerated import ElementKind, ElementNoun, FailureLimit, ToleratedCase
 
 if TYPE_CHECKING:
-    from momlint.model.topology.resolved import Tolerate, Topology
+    from momlint.model.topology.resolved import Topology
+    from momlint.model.topology.tolerated import Tolerate
 
 
 #: The number of single failures in one connectivity query.

@@ -18,7 +18,7 @@ from momlint.findings import Place
 from momlint.model.routed.arrays import compact, distinct, gather, starts_of
 from momlint.model.routed.excerpt import BlockReport
 from momlint.model.topology.resolution.recovery_patterns import PatternRows, RouteArrays
-from momlint.model.topology.resolved_tables import RecoveryRow
+from momlint.model.topology.resolved import RecoveryRow
 from momlint.source.row_locations import row_place, table_place
 
 

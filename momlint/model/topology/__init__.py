@@ -19,17 +19,8 @@ from typing import Any
 
 from momlint.model.topology.files import read_file
 from momlint.model.topology.load import LoadedTopology, load_source
-from momlint.model.topology.resolved import (
-    Broker,
-    Colour,
-    Group,
-    Link,
-    Spec,
-    Tolerate,
-    Topic,
-    Topology,
-)
-from momlint.model.topology.resolved_tables import RecoveryRow, TableRow
+from momlint.model.topology.resolved import Broker, Colour, Group, Link, RecoveryRow, Spec, TableRow, Topic, Topology
+from momlint.model.topology.tolerated import Tolerate
 
 
 def json_schema(kinds: Iterable[str] = ()) -> dict[str, Any]:

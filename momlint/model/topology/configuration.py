@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from momlint.model.facts.stores import Cluster
     from momlint.model.facts.wiring import Wiring
     from momlint.model.network.content import ContentNetwork
-    from momlint.model.network.designed import DesignedLink
+    from momlint.model.network.designed_links import DesignedLink
     from momlint.model.network.lowering import Lowered
     from momlint.model.network.network import Network
     from momlint.model.topology.validation.validate import ValidatedDocument

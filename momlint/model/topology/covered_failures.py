@@ -6,8 +6,8 @@ from collections.abc import Callable, Hashable, Iterable, Sequence, Set
 from itertools import combinations
 from typing import TypeVar
 
-from momlint.model.topology.resolved import Tolerate, Topology
-from momlint.model.topology.tolerated import ToleratedCase
+from momlint.model.topology.resolved import Topology
+from momlint.model.topology.tolerated import Tolerate, ToleratedCase
 
 #: Something that fails as a whole, such as a link or a broker.
 Unit = TypeVar("Unit", bound=Hashable)

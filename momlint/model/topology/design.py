@@ -12,8 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 from momlint.findings import Place
 from momlint.model.facts.syntaxes import SYNTAXES, Syntax
-from momlint.model.topology.guards import Guard
-from momlint.model.topology.resolved import Link, LinkFilter
+from momlint.model.topology.resolved import Guard, Link, LinkFilter
 
 if TYPE_CHECKING:
     from momlint.model.facts.durability import Durability, LinkDurability

@@ -22,7 +22,6 @@ from pydantic import (
 from momlint.base.phrasing import reworded
 from momlint.model.facts.forwarding import FORWARDING, ProductName, Uplinks
 from momlint.model.facts.syntaxes import Syntax
-from momlint.model.topology.sections.delivery_model import ClientEntry, DeliveryEntry, SiteEntry
 from momlint.model.topology.sections.failures import (
     FailuresEntry,
     RecoveryFileEntry,
@@ -59,7 +58,13 @@ from momlint.model.topology.sections.links import (
     Rate,
     Texts,
 )
-from momlint.model.topology.sections.pubsub_model import PubsubEntry
+from momlint.model.topology.sections.protocols import (
+    ClientEntry,
+    DeliveryEntry,
+    PubsubEntry,
+    SimulationEntry,
+    SiteEntry,
+)
 from momlint.model.topology.sections.selectors import (
     WHERE_DESCRIPTION,
     BrokerSelectors,
@@ -69,7 +74,6 @@ from momlint.model.topology.sections.selectors import (
     Failing,
     Fleet,
 )
-from momlint.model.topology.sections.simulation_model import SimulationEntry
 
 _A_LINK = reworded(
     "two broker ids as [a, b], or a mapping such as {between: [a, b]}", "a link such as {between: [a, b]}"

@@ -2,6 +2,18 @@
 
 Brokers and links are referred to by their index in ``brokers`` and ``links``. Entries from included files follow in
 reading order. Each record carries the `Place` where it was declared.
+
+Defines the record of an item of ``subscriptions`` or ``publications``.
+
+Records how the entries of a bridged topology share their publishers (see `resolution.overlaps`).
+
+Defines the record that ``momlint plan`` leaves in a topology.
+
+Defines the message that a requirement states.
+
+Defines the resolved loop prevention of a bridged topology.
+
+Defines the resolved entries of ``routing.tables`` and ``failures.recovery``.
 """
 
 from __future__ import annotations
@@ -22,9 +34,6 @@ from momlint.model.facts.stores import Cluster
 from momlint.model.facts.syntaxes import SYNTAXES, KeySyntax, Syntax, TopicSyntax
 from momlint.model.facts.wiring import UNWIRED, Wiring
 from momlint.model.topology.forbidden import NO_BROKERS, ForbiddenBrokers
-from momlint.model.topology.guards import Guard
-from momlint.model.topology.interests import Interest as Interest  # noqa: PLC0414 - a part of each `Topology`
-from momlint.model.topology.sharing import Sharing
 from momlint.model.topology.takeover import Takeovers
 from momlint.model.topology.tolerated import Tolerate as Tolerate  # noqa: PLC0414 - a part of each `Topology`
 from momlint.source.node_names import NO_NAMES, NodeNames
@@ -34,9 +43,6 @@ if TYPE_CHECKING:
     from momlint.model.facts.queue_limits import Backlog
     from momlint.model.facts.streams import StreamFacts
     from momlint.model.topology.resolved_clients import ClientEnd
-    from momlint.model.topology.resolved_messages import RequiredMessage
-    from momlint.model.topology.resolved_plans import PlanRecord
-    from momlint.model.topology.resolved_tables import RecoveryRow, TableRow
     from momlint.model.topology.topic_numbers import TopicNumbers
 
 
@@ -61,6 +67,29 @@ class LinkFilter(NamedTuple):
     syntax: Syntax | None = None
     to: str | None = None
     to_syntax: Syntax | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Guard:
+    """Loop prevention settings for a bridged topology. None means that a setting is not specified.
+
+    `hops` is the default `max_hops` of links. `visited` is none, broker, or the broker attribute that loop detection
+    records. With `once`, parallel links send only one copy to a broker.
+    """
+
+    split_horizon: Literal["none", "connection", "link"] | None = None
+    hops: int | None = None
+    visited: str | None = None
+    once: bool | None = None
+
+    def over(self, other: Guard) -> Guard:
+        """Return these settings, with those of `other` where they are not specified."""
+        return Guard(
+            other.split_horizon if self.split_horizon is None else self.split_horizon,
+            other.hops if self.hops is None else self.hops,
+            other.visited if self.visited is None else self.visited,
+            other.once if self.once is None else self.once,
+        )
 
 
 @dataclass(frozen=True, slots=True)
@@ -201,6 +230,16 @@ class QueueSubscriber:
     standbys: tuple[QueueSubscriber, ...] = ()
     #: Whether `node` belongs to a whole cluster, so that the queue outlives `broker`.
     is_floating: bool = False
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class RequiredMessage:
+    """The ``message`` of a requirement as a JSON value, and the location of that key's value."""
+
+    value: object
+    place: Place
+    #: False if it could not be read. `value` is then None.
+    is_usable: bool = True
 
 
 @dataclass(frozen=True, slots=True)
@@ -422,6 +461,110 @@ class Spec:
     def formula_place(self, within: tuple[int, int] | None = None) -> Place:
         """Return the location of the formula, or of its character range `within` (end exclusive)."""
         return Place(self.place.document, (*self.place.path, self.logic), "value", within)
+
+
+@dataclass(frozen=True, slots=True)
+class Interest:
+    """A subscription or publication at a broker.
+
+    If `syntax` is set, the broker's prefix is not added. With `local`, local publishers satisfy the subscription if no
+    publications are declared. It `is_implied` if broker configuration suggests it, and no topology file states it.
+    """
+
+    place: Place
+    broker: int
+    filter: str
+    syntax: Syntax | None = None
+    local: bool = False
+    is_implied: bool = False
+
+
+class Sharing(NamedTuple):
+    """An entry that shares publishers. It is a match of the entry at `written`, whose filter is `subscribed`.
+
+    `source` is set if resolution has added it for an overlap. It is the key of the entry that lists its publishers.
+    """
+
+    written: Place
+    subscribed: str
+    source: str | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class PlanRecord:
+    """The content of ``failures.planned``, and the location of the recovery `tables` that it describes."""
+
+    network: str
+    scenarios: frozenset[str]
+    tables: Place
+
+
+class HiddenDestination(NamedTuple):
+    """A destination that a row gets once `depth` narrower rows are withdrawn, with its `position` in the source."""
+
+    broker: int
+    depth: int
+    position: int
+
+
+@dataclass(frozen=True, slots=True)
+class TableRow:
+    """An entry of ``routing.tables``: broker `location` sends messages for `destinations` to `via`.
+
+    `destination_index` gives each destination's position in the source list. Unknown brokers are dropped, so it may
+    have gaps.
+    """
+
+    place: Place
+    location: int
+    via: int
+    destinations: tuple[int, ...]
+    destination_index: tuple[int, ...]
+    #: The positions in the source list that hold a pattern.
+    pattern_index: frozenset[int] = frozenset()
+    #: Whether the source entry also stands for other rows, because its table or its next hop is a pattern.
+    is_shared: bool = False
+    #: The positions in the source list that hold the default destination, ``*``.
+    default_index: frozenset[int] = frozenset()
+    hidden: tuple[HiddenDestination, ...] = ()
+
+    def spells_out(self, broker: int) -> bool:
+        """Return whether a destination is written for this row alone, so that an edit of it changes no other route."""
+        is_own = not self.is_shared and broker in self.destinations
+        return is_own and self.destination_index[self.destinations.index(broker)] not in self.pattern_index
+
+    def destination_place(self, broker: int) -> Place:
+        """Return the location of a destination in the entry, or of the entry if it serves the broker indirectly."""
+        if broker not in self.destinations:
+            return self.place
+        position = self.destination_index[self.destinations.index(broker)]
+        return Place(self.place.document, (*self.place.path, position))
+
+    @property
+    def table_place(self) -> Place:
+        """Return the location of the key of the routing table that contains this entry."""
+        return Place(self.place.document, self.place.path[:-1], "key")
+
+
+@dataclass(frozen=True, slots=True)
+class RecoveryRow:
+    """A recovery route: in each of `colours`, broker `location` sends messages for `destination` to `via`.
+
+    With `inverted` (``except`` in YAML), it applies in all other colours instead. `is_shared` marks a pattern's row.
+    """
+
+    place: Place
+    location: int
+    destination: int
+    via: int
+    colours: tuple[int, ...]
+    inverted: bool = False
+    is_shared: bool = False
+
+    @property
+    def table_place(self) -> Place:
+        """Return the location of the table that contains this route: its broker key, or the start of its file."""
+        return Place(self.place.document, self.place.path[:-1], "key")
 
 
 @dataclass(slots=True)

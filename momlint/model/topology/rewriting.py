@@ -17,8 +17,7 @@ from momlint.source.yaml_nodes import MappingNode, Node, ScalarNode, SequenceNod
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
-    from momlint.model.topology.resolved import Link
-    from momlint.model.topology.resolved_tables import RecoveryRow, TableRow
+    from momlint.model.topology.resolved import Link, RecoveryRow, TableRow
 
 
 def route_of(place: Place) -> tuple[int, tuple[str | int, ...]]:

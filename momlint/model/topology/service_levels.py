@@ -12,8 +12,8 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from momlint.findings import Place
-from momlint.model.topology.resolved import Tolerate, Topic, Topology
-from momlint.model.topology.tolerated import FailureLimit, ToleratedCase
+from momlint.model.topology.resolved import Topic, Topology
+from momlint.model.topology.tolerated import FailureLimit, Tolerate, ToleratedCase
 
 
 class ServiceLevel(NamedTuple):

@@ -34,7 +34,8 @@ from momlint.model.facts.queue_limits import OFFSETS_RETENTION
 from momlint.model.facts.special_topics import HEARTBEATS
 from momlint.model.facts.stores import Cluster
 from momlint.model.topology.covering import TopicIndex, as_expression, overlap
-from momlint.model.topology.resolved import Link, Tolerate
+from momlint.model.topology.resolved import Link
+from momlint.model.topology.tolerated import Tolerate
 from momlint.plan.design import (
     Design,
     Login,

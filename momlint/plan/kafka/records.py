@@ -17,9 +17,10 @@ from momlint.model.facts import product_settings as facts
 from momlint.model.facts.queue_limits import Amount
 from momlint.model.facts.settings import ProductSetting
 from momlint.model.facts.stores import Cluster, Store
-from momlint.model.recorded_plan import RecordedPlan, Values
 from momlint.model.topology.covering import is_filter
-from momlint.model.topology.resolved import Link, Tolerate, Topic
+from momlint.model.topology.resolved import Link, Topic
+from momlint.model.topology.tolerated import Tolerate
+from momlint.model.written_files import RecordedPlan, Values
 from momlint.plan.design import Server
 from momlint.prove.bridged.stores.routes import RouteEnds, RouteFinder
 from momlint.prove.stores.outages import Outage, placement_of, stopping_failure

@@ -30,10 +30,10 @@ from momlint.model.facts.designed_stores import EntryStore
 from momlint.model.facts.product_settings import KAFKA_DEFAULT_RETENTION
 from momlint.model.facts.queue_limits import Amount
 from momlint.model.facts.special_topics import HEARTBEATS
-from momlint.model.recorded_plan import Values
 from momlint.model.topology.covering import as_expression
 from momlint.model.topology.partitions import StatedPartitions
-from momlint.model.topology.resolved import Tolerate
+from momlint.model.topology.tolerated import Tolerate
+from momlint.model.written_files import Values
 from momlint.plan.design import Design, Hop, hops_of, is_left_out
 from momlint.plan.kafka.records import UNREPLICATED, History, PlannedCluster, PlannedFlow, PlannedTopic, Replication
 from momlint.prove.bridged.durability.backlogs import subscriber_backlogs

@@ -31,8 +31,8 @@ from momlint.findings import Place
 from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.topic_class import BrokerTopic
 from momlint.model.network.topics import MQTT_FILTERS
-from momlint.model.recorded_plan import RecordedPlan, Values, is_retired
 from momlint.model.topology.named_files import digest_of_design
+from momlint.model.written_files import RecordedPlan, Values, is_retired
 from momlint.plan.design import Design, Hop, Server, hops_of, servers_of
 from momlint.prove.bridged.stores.routes import possible_steps
 

@@ -20,10 +20,10 @@ from momlint.model.bridged.requirements import Subscriber
 from momlint.model.facts.amounts import seconds_of
 from momlint.model.facts.nats_names import UniqueNames, token_of
 from momlint.model.facts.queue_limits import LIMIT_KEYS, Amount, Backlog, LimitKey
-from momlint.model.recorded_plan import RecordedPlan, Values, is_retired
 from momlint.model.topology.covering import TopicIndex
 from momlint.model.topology.nats_paths import Hop
 from momlint.model.topology.resolved import Topology
+from momlint.model.written_files import RecordedPlan, Values, is_retired
 from momlint.prove.bridged.durability.backlogs import is_covered
 from momlint.prove.bridged.durability.loads import StreamLoads
 from momlint.prove.bridged.stores.routes import RouteFinder

@@ -17,7 +17,7 @@ from urllib.parse import unquote
 
 from momlint.findings import Place
 from momlint.model.network.topics import may_meet, words_of
-from momlint.model.recorded_plan import RecordedPlan, is_retired
+from momlint.model.written_files import RecordedPlan, is_retired
 from momlint.plan.design import Login
 
 #: The nouns of the kinds that a plan reads back.

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from momlint.model.routed.arcs import Elements
     from momlint.model.routed.overlay import Overlay
     from momlint.model.routed.queries import Route
-    from momlint.model.topology.resolved import Tolerate
+    from momlint.model.topology.tolerated import Tolerate
 
 
 #: The search grows a backbone if more routes than this remain for each transit broker.

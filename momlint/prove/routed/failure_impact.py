@@ -31,9 +31,8 @@ from momlint.model.routed.arrays import among, distinct
 from momlint.model.routed.queries import Cut, CutClaim, RoutingQuery, Survey
 from momlint.model.routed.required_routes import UnprotectedEnds, pairs_at, placed_ends, unprotected_cuts
 from momlint.model.routed.tables import NEVER
-from momlint.model.topology.resolved import Tolerate
 from momlint.model.topology.takeover import ROLES, Role, server_of, targets_of
-from momlint.model.topology.tolerated import FailureLimit, ToleratedCase
+from momlint.model.topology.tolerated import FailureLimit, Tolerate, ToleratedCase
 from momlint.prove.routed.graph.cuts import AdjacencyLists, pairs_by_only_link, with_dead_ends_as_leaves
 from momlint.prove.routed.graph.latency import failed_ends
 from momlint.prove.routed.next_hops.routing import measure

@@ -20,8 +20,7 @@ if TYPE_CHECKING:
     from momlint.model.routed.excerpt import BlockReport
     from momlint.model.routed.overlay import Overlay
     from momlint.model.routed.recovery_tables import FileRows, RecoveryTable
-    from momlint.model.topology.resolved import Topic, Topology
-    from momlint.model.topology.resolved_tables import RecoveryRow, TableRow
+    from momlint.model.topology.resolved import RecoveryRow, TableRow, Topic, Topology
 
 
 class SourceMap:

@@ -26,9 +26,8 @@ from momlint.model.routed.arcs import Elements, with_failures
 from momlint.model.routed.arrays import among, distinct
 from momlint.model.routed.overlay import Overlay
 from momlint.model.routed.queries import CutClaim, Refuted, RoutingQuery
-from momlint.model.topology.resolved import Tolerate
 from momlint.model.topology.takeover import server_of
-from momlint.model.topology.tolerated import ToleratedCase, describe_cases
+from momlint.model.topology.tolerated import Tolerate, ToleratedCase, describe_cases
 from momlint.prove.conclusions import ALL_ENTRIES
 from momlint.prove.exemptions import RouteEnd, core_of, judge_cut
 from momlint.prove.routed.graph.cuts import AdjacencyLists

@@ -34,7 +34,7 @@ from momlint.model.facts.stores import (
 from momlint.prove.stores.outages import alike
 
 if TYPE_CHECKING:
-    from momlint.model.topology.resolved import Tolerate
+    from momlint.model.topology.tolerated import Tolerate
 
 
 #: The rules that decide each key. Members in different zones are also on different machines.

@@ -19,8 +19,8 @@ from typing import NamedTuple
 from momlint.base.phrasing import listed, phrase
 from momlint.model.facts.durability import KEPT, Durability, worst
 from momlint.model.facts.stores import Cluster, ClusterMember, DataFolder, Store, StoreSetting
-from momlint.model.topology.resolved import Tolerate, Topology
-from momlint.model.topology.tolerated import ToleratedCase
+from momlint.model.topology.resolved import Topology
+from momlint.model.topology.tolerated import Tolerate, ToleratedCase
 
 
 def declared_outages(topology: Topology) -> list[Outage]:

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
-from momlint.model.network.ends import changes_protocol
+from momlint.model.network.link_ends import changes_protocol
 from momlint.model.network.network import Network
 from momlint.source.gaps import gap
 

@@ -21,7 +21,7 @@ from momlint.base.phrasing import phrase
 from momlint.base.versions import CURRENT, Version
 from momlint.findings import Problem
 from momlint.model.network.broker import Broker
-from momlint.model.network.comments import LineComments
+from momlint.model.network.ignore_comments import LineComments
 from momlint.model.network.linking import WIDENING, AssumedPeers, Assumption
 from momlint.model.network.locations import TOP
 from momlint.model.network.lowering import Lowered

@@ -9,8 +9,7 @@ from typing import Final, NamedTuple
 from momlint.base.spelling import is_near
 from momlint.model.network.broker import BrokerView
 from momlint.model.network.locations import At, Token
-from momlint.model.network.passwords import Password
-from momlint.model.network.users import Credentials, User, UserList
+from momlint.model.network.users import Credentials, Password, User, UserList
 from momlint.readers.formats.containers import Container
 from momlint.readers.products.container_files import is_stand_in, may_change_files
 from momlint.readers.products.properties_syntax import property_values

@@ -59,7 +59,7 @@ class Product(NamedTuple):
     imports: str = ""
     #: Returns the listeners of a `Broker` with their users and TLS, if the reader leaves those to linking.
     unlinked_listeners: str = ""
-    #: Names ``(links: Sequence[DesignedLink]) -> Sequence[BrokerBuilder]``. See `momlint.model.network.designed`.
+    #: Names ``(links: Sequence[DesignedLink]) -> Sequence[BrokerBuilder]``. See `momlint.model.network.designed_links`.
     design: str = ""
 
 

@@ -32,7 +32,7 @@ from momlint.model.bridged.scenarios import failover_targets_of
 from momlint.model.bridged.subscriptions import Need
 from momlint.model.bridged.topic_sets import Constrained, Constraint, whole
 from momlint.model.facts.syntaxes import SYNTAXES
-from momlint.model.topology.foreign_filters import foreign_signs
+from momlint.model.topology.filter_mistakes import foreign_signs
 from momlint.prove.bridged.filter_usage import FilterUsage
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.prove.conclusions import ALL_ENTRIES, Unchecked

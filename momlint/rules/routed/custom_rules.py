@@ -27,9 +27,10 @@ from momlint.model.routed.overlay import NO_HOP, NO_ROW, Overlay, partial_table
 from momlint.model.routed.queries import Refuted, RoutingQuery
 from momlint.model.routed.required_routes import Needs, placed_ends
 from momlint.model.routed.tables import NEVER
-from momlint.model.topology.resolved import Tolerate, Topic
+from momlint.model.topology.resolved import Topic
 from momlint.model.topology.service_levels import counted_tolerate
 from momlint.model.topology.takeover import split_brokers
+from momlint.model.topology.tolerated import Tolerate
 from momlint.model.topology.uplinks import required_topics
 from momlint.prove.routed.custom_rules import OtherPath, chosen, other_paths, with_ends
 from momlint.prove.routed.graph.latency import failed_ends, served_ends

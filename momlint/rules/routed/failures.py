@@ -20,8 +20,8 @@ import numpy as np
 from momlint.base.phrasing import counted, phrase
 from momlint.findings import Affected, Draft, Place, Witness
 from momlint.model.routed.arrays import among, distinct, without
-from momlint.model.topology.resolved import Tolerate
 from momlint.model.topology.takeover import ROLES, targets_of
+from momlint.model.topology.tolerated import Tolerate
 from momlint.prove.exemptions import CutRoutes
 from momlint.prove.routed.next_hops.routing import walk
 from momlint.prove.routed.tolerance import (

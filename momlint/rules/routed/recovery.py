@@ -31,7 +31,7 @@ from momlint.model.routed.arrays import distinct, without
 from momlint.model.routed.blocks import DestinationBlock, LinkData
 from momlint.model.routed.excerpt import SHOWN_LOOPS, LoopSummary
 from momlint.model.routed.overlay import NO_HOP, NO_ROW
-from momlint.model.topology.resolved import Tolerate
+from momlint.model.topology.tolerated import Tolerate
 from momlint.prove.routed.recovery.colours import MAX_COLOURS, FailedElements, count_tolerated, groups_of, tolerated
 from momlint.prove.routed.table_scans import Subnetwork, few_relays, loops_of, subnetworks, summary_of, sweep
 from momlint.rules.routed.context import CheckContext

@@ -22,7 +22,8 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.findings import Draft
-    from momlint.model.topology.resolved import Colour, Tolerate, Topic, Topology
+    from momlint.model.topology.resolved import Colour, Topic, Topology
+    from momlint.model.topology.tolerated import Tolerate
     from momlint.prove.routed.confirm import QueryRunner
     from momlint.prove.routed.recovery.colours import FailedElements
     from momlint.rules.interface import Request

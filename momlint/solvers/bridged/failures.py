@@ -33,9 +33,10 @@ from momlint.model.bridged.clients import EndToEnd
 from momlint.model.bridged.network import Arc, BridgedNetwork
 from momlint.model.bridged.requirements import Requirement, Subscriber
 from momlint.model.bridged.scenarios import FailureUnit, elements, failover_targets_of, may_fail
-from momlint.model.topology.resolved import Link, Tolerate
+from momlint.model.topology.resolved import Link
 from momlint.model.topology.resolved_clients import ClientEnd
 from momlint.model.topology.takeover import Role
+from momlint.model.topology.tolerated import Tolerate
 
 Condition: TypeAlias = str
 ALWAYS: Final = "true"

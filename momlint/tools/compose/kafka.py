@@ -27,9 +27,8 @@ from momlint.deployments.plans.kafka import cluster_values, flow_values, server_
 from momlint.model.bridged.requirements import MirroredNames
 from momlint.model.facts import product_settings as facts
 from momlint.model.facts.images import KAFKA
-from momlint.model.recorded_plan import RecordedPlan, Values
 from momlint.model.topology.covering import as_expression
-from momlint.model.written_files import KAFKA_JOB
+from momlint.model.written_files import KAFKA_JOB, RecordedPlan, Values
 from momlint.plan.design import OPERATOR, Design, Refusal, application_login, is_left_out, server_login
 from momlint.plan.kafka import records
 from momlint.plan.kafka.plan import Acl, flow_login, kafka_plan, planned_acls

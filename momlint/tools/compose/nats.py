@@ -21,8 +21,7 @@ from momlint.deployments.plans.nats import NatsItems, server_values, stream_defi
 from momlint.model.facts.images import NATS, NATS_BOX
 from momlint.model.facts.nats_names import UniqueNames, token_of
 from momlint.model.facts.nats_settings import SYSTEM_ACCOUNT_NAME
-from momlint.model.recorded_plan import RecordedPlan, Values
-from momlint.model.written_files import WAITING_SCRIPT
+from momlint.model.written_files import WAITING_SCRIPT, RecordedPlan, Values
 from momlint.plan.design import (
     OPERATOR,
     Design,

@@ -24,9 +24,8 @@ from momlint.findings import Place
 from momlint.model.facts import rabbitmq_settings as facts
 from momlint.model.facts.images import RABBITMQ
 from momlint.model.network.topics import words_of
-from momlint.model.recorded_plan import RecordedPlan
 from momlint.model.topology.exchanges import DEFAULT_EXCHANGE, Address, Exchanges, exchanges_of
-from momlint.model.written_files import COMPOSE_FILE
+from momlint.model.written_files import COMPOSE_FILE, RecordedPlan
 from momlint.plan.design import (
     OPERATOR,
     Design,

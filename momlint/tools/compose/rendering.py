@@ -32,11 +32,10 @@ from momlint.deployments.plans.comparison import (
     changes_of,
     next_record,
 )
-from momlint.model.recorded_plan import RecordedPlan
 from momlint.model.topology.covering import covers
 from momlint.model.topology.named_files import digest_of_design
 from momlint.model.topology.resolved import Topology
-from momlint.model.written_files import COMPOSE_FILE, FileList, digest
+from momlint.model.written_files import COMPOSE_FILE, FileList, RecordedPlan, digest
 from momlint.plan.design import Design, Refusal, servers_by_host
 from momlint.tools.compose.folder import Conflicts, Folder, Update
 from momlint.tools.compose.owner import owner_contents

@@ -32,7 +32,7 @@ from momlint.findings.change_records import (
 from momlint.findings.masking import MASK
 from momlint.findings.masking.harmless import is_harmless
 from momlint.model.facts.stores import Location
-from momlint.model.network.facts import (
+from momlint.model.network.declared_facts import (
     APPLY,
     EVERYONE,
     RECEIVE,

@@ -12,7 +12,8 @@ from momlint.answers.bridged.stores import StoreLevels
 from momlint.comparison.promises.failures import exposed_writes
 from momlint.findings.change_records import StoreChange
 from momlint.model.facts.stores import Cluster, Location, Store
-from momlint.model.topology.resolved import Tolerate, Topology
+from momlint.model.topology.resolved import Topology
+from momlint.model.topology.tolerated import Tolerate
 from momlint.prove.stores.domains import domain_outages, judge_store
 from momlint.prove.stores.outages import (
     Strength,

@@ -14,8 +14,9 @@ from momlint.model.routed.budgets import BudgetModel
 from momlint.model.routed.overlay import Overlay
 from momlint.model.routed.queries import Refuted, RoutingQuery
 from momlint.model.routed.required_routes import Needs, placed_ends, unprotected_cuts
-from momlint.model.topology.resolved import Colour, Tolerate, Topic, Topology
+from momlint.model.topology.resolved import Colour, Topic, Topology
 from momlint.model.topology.takeover import split_brokers
+from momlint.model.topology.tolerated import Tolerate
 from momlint.prove.routed.graph.engine import GraphEngine
 from momlint.prove.routed.graph.latency import failed_ends
 from momlint.prove.routed.recovery.colours import (

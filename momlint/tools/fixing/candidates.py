@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from momlint.base.errors import TooLarge
 from momlint.findings import Finding, Fix, Place, Span
 from momlint.model.bridged.network import Arc, BridgedNetwork, net_of
-from momlint.model.topology.foreign_filters import fitting_forms
+from momlint.model.topology.filter_mistakes import fitting_forms
 from momlint.model.topology.rewriting import route_of
 from momlint.prove.bridged.deliveries.requirements import check_requirements
 from momlint.prove.bridged.deliveries.subscriptions import UndeliveredMessage, missing

@@ -24,7 +24,7 @@ from momlint.checking.advice.corrections import CorrectionSearchResult, Correcto
 from momlint.checking.advice.trials import UNDELIVERED, FindingKey, key_of
 from momlint.checking.pipeline import has_root_causes
 from momlint.findings import Finding, Position
-from momlint.model.network.facts import RECEIVE, Ability, NameRules, facts_of
+from momlint.model.network.declared_facts import RECEIVE, Ability, NameRules, facts_of
 from momlint.model.opened import Opened, gaps, real_location
 from momlint.model.topology.rewriting import Rewriting
 from momlint.source.decoding import Text

@@ -48,8 +48,7 @@ from momlint.tools.fixing.writers import CsvRows
 if TYPE_CHECKING:
     from momlint.model.routed.overlay import Overlay
     from momlint.model.topology.load import LoadedTopology
-    from momlint.model.topology.resolved import Topology
-    from momlint.model.topology.resolved_tables import RecoveryRow
+    from momlint.model.topology.resolved import RecoveryRow, Topology
 
 
 #: The maximum number of colours to add. Beyond that, use `momlint plan` to regenerate the tables.

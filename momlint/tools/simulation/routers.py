@@ -20,13 +20,7 @@ from typing import TYPE_CHECKING, NamedTuple, Protocol
 from momlint.base.decimals import decimal_of
 from momlint.base.errors import UsageError
 from momlint.model.routed.overlay import limit_entries
-from momlint.model.topology.sections.simulation_model import (
-    CablesEntry,
-    OspfEntry,
-    PcrtEntry,
-    RrlEntry,
-    SimulationEntry,
-)
+from momlint.model.topology.sections.protocols import CablesEntry, OspfEntry, PcrtEntry, RrlEntry, SimulationEntry
 from momlint.tools.simulation.scripts import FailingElement
 
 if TYPE_CHECKING:

@@ -17,7 +17,7 @@ from momlint.rules.protocols.sites.model import Numbering, Order, Site, SiteClie
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
-    from momlint.model.topology.sections.delivery_model import DeliveryEntry
+    from momlint.model.topology.sections.protocols import DeliveryEntry
 
 
 #: The policy names, in the form routing/order.

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from momlint.model.topology.foreign_filters import fitting_forms
+from momlint.model.topology.filter_mistakes import fitting_forms
 from momlint.model.topology.validation.mistakes import ROUTING_OF_OTHERS
 from momlint.readers.products.registry import PRODUCTS
 from tests.deployments.designs.small_designs import A_TO_B, A_TO_C, FEDERATION, SHOVEL, checked, design, rabbitmq

@@ -6,7 +6,7 @@ from itertools import combinations
 import pytest
 
 from momlint.model.routed.arcs import Elements
-from momlint.model.topology.resolved import Tolerate
+from momlint.model.topology.tolerated import Tolerate
 from tests.support.budget import seeds
 
 

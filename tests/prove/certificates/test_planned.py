@@ -18,8 +18,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from momlint.findings import Place
-from momlint.model.topology.resolved import Colour, Tolerate, Topology
-from momlint.model.topology.resolved_tables import RecoveryRow
+from momlint.model.topology.resolved import Colour, RecoveryRow, Topology
+from momlint.model.topology.tolerated import Tolerate
 from momlint.plan.recovery.tables import plan
 from momlint.prove.certificates.routed.checker import check_record
 from momlint.prove.certificates.routed.form import InvalidCertificate, unpack

@@ -10,7 +10,8 @@ import networkx as nx
 import pytest
 
 from momlint.findings import Place
-from momlint.model.topology.resolved import Broker, Link, Tolerate, Topology
+from momlint.model.topology.resolved import Broker, Link, Topology
+from momlint.model.topology.tolerated import Tolerate
 from momlint.prove.routed.competition import Forks
 from tests.support.budget import seeds
 

@@ -13,8 +13,9 @@ from momlint.model.facts.inlets import Inlet
 from momlint.model.facts.stores import Cluster, ClusterMember, Store, StoreSetting, majority
 from momlint.model.topology import LoadedTopology, load_source
 from momlint.model.topology.membership import ClusterMembership
-from momlint.model.topology.resolved import Colour, Group, QueueSubscriber, Tolerate
+from momlint.model.topology.resolved import Colour, Group, QueueSubscriber
 from momlint.model.topology.takeover import FailoverTargets
+from momlint.model.topology.tolerated import Tolerate
 from momlint.rules.bridged.analyser import BRIDGED
 from momlint.rules.interface import Outcome, Request
 from momlint.source import read_source

@@ -7,7 +7,7 @@ from functools import cache
 from itertools import chain, combinations, product
 
 from momlint.model.facts.stores import Cluster, Store
-from momlint.model.topology.resolved import Tolerate
+from momlint.model.topology.tolerated import Tolerate
 from tests.prove.stores.networks import TOPIC, Network
 
 

@@ -8,7 +8,7 @@ from dataclasses import replace
 import pytest
 
 from momlint.model.facts.stores import StoreSetting
-from momlint.model.topology.resolved import Tolerate
+from momlint.model.topology.tolerated import Tolerate
 from momlint.prove.bridged.stores import availability
 from momlint.prove.bridged.stores.stalled_routes import StalledRouteSearch
 from momlint.prove.stores.outages import choices

@@ -10,7 +10,7 @@ import pytest
 
 from momlint.model.bridged.network import net_of
 from momlint.model.facts.stores import majority
-from momlint.model.topology.resolved import Tolerate
+from momlint.model.topology.tolerated import Tolerate
 from momlint.prove.certificates.bridged.stores import proved_stores
 from momlint.rules.bridged.analyser import check_only_requirements
 from momlint.rules.interface import Request

@@ -9,7 +9,7 @@ import pytest
 
 from momlint.model.bridged.network import net_of
 from momlint.model.facts.stores import Racks, StoreSetting
-from momlint.model.topology.resolved import Tolerate
+from momlint.model.topology.tolerated import Tolerate
 from momlint.prove.certificates.bridged.stores import proved_stores
 from tests.prove.bridged.certifying import edit_record
 from tests.prove.stores import oracle

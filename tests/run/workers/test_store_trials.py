@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from momlint.model.topology.resolved import Tolerate
+from momlint.model.topology.tolerated import Tolerate
 from momlint.run.workers import ShardLimits
 from momlint.run.workers.bridged_jobs import CheckTrials
 from momlint.run.workers.divided import Parts

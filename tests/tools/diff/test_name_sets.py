@@ -13,7 +13,7 @@ import pytest
 
 from momlint.answers.bridged.access_lists import NameSets
 from momlint.findings import Position, Span
-from momlint.model.network.facts import NameRule, RuleSyntax
+from momlint.model.network.declared_facts import NameRule, RuleSyntax
 
 #: The separator and the wildcards for one level and for many.
 SIGNS = {"mqtt": "/+#", "nats": ".*>", "amqp": ".*#"}

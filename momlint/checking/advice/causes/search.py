@@ -51,8 +51,9 @@ from momlint.findings import Finding, RepairEdit, Severity, plainest_first
 from momlint.findings.root_causes import RootCause
 from momlint.model.facts.forwarding import implements_key
 from momlint.model.failures import Failure, has_budget
-from momlint.model.topology.resolved import Group, Tolerate, Topology
+from momlint.model.topology.resolved import Group, Topology
 from momlint.model.topology.service_levels import has_service_levels
+from momlint.model.topology.tolerated import Tolerate
 from momlint.prove.options import size_of
 from momlint.source.yaml_nodes import MappingNode, Node, ScalarNode, SequenceNode
 

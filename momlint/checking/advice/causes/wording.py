@@ -31,7 +31,7 @@ from momlint.checking.advice.trials import Outcome
 from momlint.findings import Finding, Related, Severity, plainest_first
 from momlint.findings.root_causes import CutExtent, RootCause
 from momlint.model.failures import Failure
-from momlint.model.topology.written_nodes import value_place
+from momlint.model.topology.written_entries import value_place
 from momlint.rules.failures import with_uplink_advice
 from momlint.source.yaml_nodes import MappingNode
 

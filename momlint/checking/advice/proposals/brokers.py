@@ -27,7 +27,7 @@ from momlint.checking.advice.proposals.links import ends_of
 from momlint.checking.advice.proposals.records import Proposal, Rated, Slot, Slots, Tier
 from momlint.checking.advice.symptoms import Fault, route_of
 from momlint.model.facts.designed_stores import CLUSTERING
-from momlint.model.topology.written_nodes import WrittenNode, written_values
+from momlint.model.topology.written_entries import WrittenNode, written_values
 from momlint.source.yaml_nodes import MappingNode, Node, ScalarNode, SequenceNode
 
 if TYPE_CHECKING:

@@ -27,15 +27,15 @@ from momlint.model.facts.forwarding import takes_key
 from momlint.model.facts.syntaxes import SYNTAXES, Syntax
 from momlint.model.network.topics import FilterSyntax
 from momlint.model.topology.covering import covers
-from momlint.model.topology.foreign_filters import fitting_forms
-from momlint.model.topology.written_nodes import written_values
+from momlint.model.topology.filter_mistakes import fitting_forms
+from momlint.model.topology.written_entries import written_values
 from momlint.source.yaml_nodes import MappingNode, Node, ScalarNode, SequenceNode
 
 if TYPE_CHECKING:
     from momlint.checking.advice.symptoms import Symptoms
     from momlint.findings import Finding
     from momlint.model.topology.resolved import Topic
-    from momlint.model.topology.written_nodes import WrittenNode
+    from momlint.model.topology.written_entries import WrittenNode
 
 
 #: The search tries this many spellings from each of the two most likely groups.

@@ -31,7 +31,7 @@ from momlint.checking.advice.symptoms import Fault
 from momlint.findings import Place, Span
 from momlint.findings.root_causes import TextEdit
 from momlint.model.facts.forwarding import LINK_KINDS
-from momlint.model.topology.written_nodes import value_place, written_path
+from momlint.model.topology.written_entries import value_place, written_path
 from momlint.source.yaml_nodes import MappingNode, Node, ScalarNode, SequenceNode
 
 if TYPE_CHECKING:
@@ -39,7 +39,7 @@ if TYPE_CHECKING:
     from momlint.findings import Finding
     from momlint.model.failures import Failure
     from momlint.model.topology.resolved import Link
-    from momlint.model.topology.written_nodes import WrittenNode
+    from momlint.model.topology.written_entries import WrittenNode
     from momlint.source.tables import Table
 
 

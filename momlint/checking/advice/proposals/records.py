@@ -22,7 +22,7 @@ from momlint.source.yaml_nodes import MappingNode, Node, SequenceNode
 if TYPE_CHECKING:
     from momlint.checking.advice.corrections import NearMiss
     from momlint.checking.advice.symptoms import Estate
-    from momlint.model.topology.written_nodes import WrittenNode
+    from momlint.model.topology.written_entries import WrittenNode
 
 
 _WORD: Final = re.compile(r"\{\w+\}|\*|[^\W_]+")

@@ -34,8 +34,7 @@ from momlint.model.facts.clients import CLIENT_PROTOCOLS
 from momlint.model.network.broker import Broker
 from momlint.model.network.locations import At
 from momlint.model.network.model import Listener
-from momlint.model.network.passwords import Password, PlainPassword
-from momlint.model.network.users import UserList
+from momlint.model.network.users import Password, PlainPassword, UserList
 from momlint.readers.formats.compose.networks import replicas
 from momlint.readers.formats.filesystem import ContainerFiles, Mount
 from momlint.readers.formats.kubernetes import WORKLOADS

@@ -22,7 +22,7 @@ from momlint.findings.locations import FILE_START
 from momlint.model.opened import Opened, real_location
 from momlint.model.topology.load import LoadedTopology
 from momlint.model.topology.model import TopologyFile
-from momlint.model.topology.places.entry_places import discard_place, requirement_place
+from momlint.model.topology.places import discard_place, requirement_place
 from momlint.model.units import Deployment, Unit
 from momlint.readers.inputs.topology_files.description import outlines_of
 from momlint.source.decoding import Text

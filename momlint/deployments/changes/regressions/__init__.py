@@ -4,8 +4,7 @@
 
 - `refused_files` reports a file that its own tool has begun to refuse.
 - `lost_connections` reports a client or a link whose broker is gone, and each client that is no longer checked.
-  `reached` finds the candidates, and `vacant_names` rules out that something else has taken the name.
-- `old_doubts` makes an error of a warning whose doubts are older than the change.
+- `escalated_warnings` makes an error of a warning whose doubts are older than the change.
 
 MOM848 applies to any client that still runs and is no longer checked. A lost broker is only a warning if it depends on
 a guess, or if another Compose file in the folder has the broker without the client. A new Compose profile does not
@@ -30,7 +29,7 @@ from momlint.deployments.changes.regressions.refused_files import (
 )
 from momlint.deployments.changes.regressions.revisions import Revisions, TouchedDeployments
 from momlint.findings import Finding
-from momlint.model.network.comments import suppressions_of
+from momlint.model.network.ignore_comments import suppressions_of
 from momlint.readers.checks.certainty import confirmed
 
 __all__ = ["Revisions", "TouchedDeployments", "find_regressions"]

@@ -22,7 +22,7 @@ from momlint.deployments.changes.renames.services import Service, built_folder, 
 from momlint.findings import CheckedRequirement, Problem, Related
 from momlint.findings.masking import MASK
 from momlint.model.network import topics
-from momlint.model.network.facts import RECEIVE, NameRules, facts_of
+from momlint.model.network.declared_facts import RECEIVE, NameRules, facts_of
 from momlint.model.network.network import Network
 from momlint.model.opened import Opened, real_location
 from momlint.model.units import Deployment, Unit

@@ -22,7 +22,7 @@ from momlint.findings import Draft, Place
 from momlint.model.facts.clients import ClientHop
 from momlint.model.facts.stores import Cluster
 from momlint.model.topology.membership import MEMBER_PREFIX
-from momlint.model.topology.requirements.client_entries import HopIndex, client_items, is_queue
+from momlint.model.topology.requirements.clients import HopIndex, client_items, is_queue
 from momlint.model.topology.sections.failures import tolerated_cases
 from momlint.model.topology.sections.selector_text import LinksBetween, SelectorList, items_of, selectors_in
 from momlint.model.topology.spellings import SCENARIO_PATHS

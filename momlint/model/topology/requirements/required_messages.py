@@ -33,7 +33,7 @@ class MessageFiles:
             is_stated = entry is not None and "message" in entry.model_fields_set
             if entry is None or not (is_stated or key in checked.partial_topics):
                 continue
-            from momlint.model.topology.resolved_messages import RequiredMessage
+            from momlint.model.topology.resolved import RequiredMessage
 
             place = Place(number, ("topics", key, "message"), "value")
             if (node := document.find(place.path)) is None:

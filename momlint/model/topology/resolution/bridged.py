@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, TypeVar
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place
 from momlint.model.facts.syntaxes import Syntax, has_wildcards
-from momlint.model.topology.invalid_filters import filter_mistake, prefix_mistake, regex_mistake
+from momlint.model.topology.filter_mistakes import filter_mistake, prefix_mistake, regex_mistake
 from momlint.model.topology.resolution.brokers import BrokerResolver, guard_of
 from momlint.model.topology.resolution.context import ResolutionContext
 from momlint.model.topology.resolved import Interest, Link, LinkFilter, Topology

@@ -14,9 +14,8 @@ from typing import TYPE_CHECKING
 from momlint.base.globs import matching_names
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Part, Place
-from momlint.model.topology.guards import Guard
 from momlint.model.topology.resolution.context import ResolutionContext
-from momlint.model.topology.resolved import Broker
+from momlint.model.topology.resolved import Broker, Guard
 from momlint.model.topology.sections.selector_text import has_selector_syntax
 from momlint.model.topology.selectors import BrokerIndex
 from momlint.model.topology.validation.validate import SECTIONS, Path

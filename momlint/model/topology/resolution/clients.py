@@ -13,7 +13,7 @@ from momlint.findings import Affected, Draft, Place, RelatedDraft, Severity
 from momlint.findings.verdict import ClientRole, Standing
 from momlint.model.facts.clients import ClientHop
 from momlint.model.topology.membership import ClusterMembership
-from momlint.model.topology.requirements.client_entries import HopIndex, is_client
+from momlint.model.topology.requirements.clients import HopIndex, is_client
 from momlint.model.topology.resolution.brokers import BrokerResolver
 from momlint.model.topology.resolution.context import ResolutionContext
 from momlint.model.topology.resolved import Topology

@@ -12,9 +12,10 @@ from dataclasses import replace
 from momlint.model.topology.forbidden import ForbiddenBrokers
 from momlint.model.topology.membership import ClusterMembership
 from momlint.model.topology.resolution.clients import add_client_takeovers
-from momlint.model.topology.resolved import Interest, QueueSubscriber, Tolerate, Topic, Topology
+from momlint.model.topology.resolved import Interest, QueueSubscriber, Topic, Topology
 from momlint.model.topology.service_levels import union_of
 from momlint.model.topology.takeover import ROLES, FailoverTargets
+from momlint.model.topology.tolerated import Tolerate
 
 
 def complete_failover(topology: Topology, membership: ClusterMembership, written: int) -> None:

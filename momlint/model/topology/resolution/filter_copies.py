@@ -14,8 +14,7 @@ from momlint.base.phrasing import phrase
 from momlint.base.versions import parse_version
 from momlint.findings import Draft, Place
 from momlint.model.facts.syntaxes import SYNTAXES
-from momlint.model.network.filter_layers import MAX_FILTERS, is_doubtful_overlap, layers_of, may_overlap
-from momlint.model.network.topics import MQTT_FILTERS
+from momlint.model.network.topics import MAX_FILTERS, MQTT_FILTERS, is_doubtful_overlap, layers_of, may_overlap
 from momlint.model.topology.resolution.context import ResolutionContext
 from momlint.model.topology.resolved import Link, LinkFilter, Topology
 

@@ -1,7 +1,7 @@
 """Checks the ``kind`` of each written link, and replaces the link with those that the product's own files would give.
 
 For example, ``{between: [van, hub-1], kind: leaf}`` becomes a link in each direction, with the other servers of the
-hub's cluster as standbys. The product's linker decides that (see `momlint.model.network.designed`). Each resulting
+hub's cluster as standbys. The product's linker decides that (see `momlint.model.network.designed_links`). Each resulting
 link keeps the place, the latency and the availability of the written one.
 
 The kind must fit the topology's product, and the link's other keys must fit the kind. NATS servers turn a chain of
@@ -10,11 +10,12 @@ routes and gateways into a full mesh, so `oversized_mesh` limits the links that 
 
 from __future__ import annotations
 
+import itertools
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
-from itertools import combinations, product
+from itertools import combinations
 from math import isqrt
 from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 
@@ -27,18 +28,17 @@ from momlint.model.facts.forwarding import FORWARDING, LINK_KINDS, LinkKind, is_
 from momlint.model.facts.selectors import LinkSelector
 from momlint.model.facts.syntaxes import Syntax
 from momlint.model.facts.wiring import Variant
-from momlint.model.network.designed import DesignedLink, is_implied, link_number
+from momlint.model.network.designed_links import DesignedLink, is_implied, link_number
 from momlint.model.network.protocols import translated
 from momlint.model.topology.configuration import DesignedNetwork
 from momlint.model.topology.covering import TopicIndex, covers
 from momlint.model.topology.design import filters_of
-from momlint.model.topology.foreign_filters import fitting_forms, matches_no_mirrored_topic
-from momlint.model.topology.guards import Guard
+from momlint.model.topology.filter_mistakes import fitting_forms, matches_no_mirrored_topic
 from momlint.model.topology.resolution.bridged import with_valid_filters
 from momlint.model.topology.resolution.brokers import BrokerResolver, guard_of
 from momlint.model.topology.resolution.context import MAX_RELATED, ResolutionContext
 from momlint.model.topology.resolution.links import LinkFacts, Links
-from momlint.model.topology.resolved import NOWHERE, Broker, Link, LinkFilter
+from momlint.model.topology.resolved import NOWHERE, Broker, Guard, Link, LinkFilter
 from momlint.model.topology.sections.protocol_keys import BRIDGED_KEYS
 from momlint.model.topology.short_forms.expansion import MAX_ENTRIES
 from momlint.model.topology.validation.guessed_keys import SEVERAL_PRODUCTS
@@ -609,7 +609,7 @@ def _are_reordered(first: Sequence[LinkFilter], second: Sequence[LinkFilter]) ->
 
 def _have_common_topic(first: Sequence[LinkFilter], second: Sequence[LinkFilter], syntax: Syntax) -> bool:
     """Return whether two lists may forward one topic under one name. Links to other names have their own queues."""
-    for (position, entry), (other_position, other) in product(enumerate(first), enumerate(second)):
+    for (position, entry), (other_position, other) in itertools.product(enumerate(first), enumerate(second)):
         if entry.deny or other.deny or _new_name(entry) != _new_name(other):
             continue
         is_excluded = any(covers(earlier.filter, other.filter, syntax) for earlier in first[:position])

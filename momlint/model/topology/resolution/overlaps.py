@@ -32,11 +32,11 @@ from momlint.model.topology.covering import (
     is_filter,
     reserved_character,
 )
+from momlint.model.topology.filter_mistakes import regex_mistake, wildcard_mistake
 from momlint.model.topology.forbidden import NO_BROKERS, ForbiddenBrokers
-from momlint.model.topology.invalid_filters import regex_mistake, wildcard_mistake
 from momlint.model.topology.resolution.context import ResolutionContext
-from momlint.model.topology.resolved import UNLISTED, Tolerate, Topic, Topology
-from momlint.model.topology.sharing import Sharing
+from momlint.model.topology.resolved import UNLISTED, Sharing, Topic, Topology
+from momlint.model.topology.tolerated import Tolerate
 
 if TYPE_CHECKING:
     from momlint.model.topology.design import Design

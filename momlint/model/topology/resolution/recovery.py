@@ -12,9 +12,7 @@ from momlint.model.topology.resolution.brokers import BrokerResolver
 from momlint.model.topology.resolution.context import ResolutionContext
 from momlint.model.topology.resolution.route_patterns import BrokerPatterns, Precedence
 from momlint.model.topology.resolution.scenarios import Scenarios
-from momlint.model.topology.resolved import Colour
-from momlint.model.topology.resolved_plans import PlanRecord
-from momlint.model.topology.resolved_tables import RecoveryRow
+from momlint.model.topology.resolved import Colour, PlanRecord, RecoveryRow
 from momlint.model.topology.validation.validate import CachedModels, Path
 
 if TYPE_CHECKING:

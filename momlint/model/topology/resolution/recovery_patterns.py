@@ -29,8 +29,7 @@ from numpy.typing import NDArray
 from momlint.base.progress import announce_step
 from momlint.findings import Place
 from momlint.model.topology.resolution.route_patterns import Precedence
-from momlint.model.topology.resolved import Colour
-from momlint.model.topology.resolved_tables import RecoveryRow
+from momlint.model.topology.resolved import Colour, RecoveryRow
 
 #: The ``to`` of a route: a pattern, or the brokers of an exact name.
 _Target = str | tuple[int, ...]

@@ -19,7 +19,6 @@ from momlint.model.facts.stores import Cluster
 from momlint.model.facts.syntaxes import SYNTAXES, KeySyntax, has_wildcards
 from momlint.model.topology.bans import unwanted_publishers
 from momlint.model.topology.covering import is_refused
-from momlint.model.topology.guards import Guard
 from momlint.model.topology.membership import ClusterMembership
 from momlint.model.topology.requirements.partial_lists import lists_only_requirements
 from momlint.model.topology.resolution.bridged import resolve_bridged
@@ -48,7 +47,7 @@ from momlint.model.topology.resolution.tolerate import reject_unchecked_forms, r
 from momlint.model.topology.resolution.topics import TopicResolver, routes_by_latency, with_latencies_as_costs
 from momlint.model.topology.resolution.unknown_names import UnknownNames
 from momlint.model.topology.resolution.unused_keys import reject_bridged_fields, reject_routed_fields, report_idle_keys
-from momlint.model.topology.resolved import Topic, Topology
+from momlint.model.topology.resolved import Guard, Topic, Topology
 from momlint.model.topology.short_forms.origins import Origins
 from momlint.model.topology.validation.validate import WITHOUT_BROKERS, ValidatedDocument
 from momlint.source.node_names import NO_NAMES, NodeNames
@@ -57,7 +56,7 @@ if TYPE_CHECKING:
     from momlint.model.topology.configuration import DesignedNetwork, LinkDesign
     from momlint.model.topology.design import Design
     from momlint.model.topology.resolution.link_kinds import KindLowering, Locate
-    from momlint.model.topology.resolved_tables import TableRow
+    from momlint.model.topology.resolved import TableRow
 
 
 class Resolver:

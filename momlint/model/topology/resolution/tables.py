@@ -20,7 +20,7 @@ from momlint.findings import Draft, Place
 from momlint.model.topology.resolution.brokers import BrokerResolver
 from momlint.model.topology.resolution.context import ResolutionContext
 from momlint.model.topology.resolution.route_patterns import BrokerPatterns, Precedence
-from momlint.model.topology.resolved_tables import HiddenDestination, TableRow
+from momlint.model.topology.resolved import HiddenDestination, TableRow
 
 
 class _Destinations(NamedTuple):

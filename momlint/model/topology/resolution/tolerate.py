@@ -17,11 +17,11 @@ from momlint.model.facts.stores import Cluster
 from momlint.model.topology.membership import ClusterMembership
 from momlint.model.topology.resolution.brokers import BrokerResolver
 from momlint.model.topology.resolution.context import ResolutionContext
-from momlint.model.topology.resolved import Broker, Colour, Group, Tolerate, Topic, Topology
+from momlint.model.topology.resolved import Broker, Colour, Group, Topic, Topology
 from momlint.model.topology.sections.failures import TolerateEntry, tolerated_cases
 from momlint.model.topology.service_levels import service_levels, union_of, with_tolerate
 from momlint.model.topology.short_forms.empty_entries import empty_requirement, needless_fallback
-from momlint.model.topology.tolerated import FailureLimit, ToleratedCase
+from momlint.model.topology.tolerated import FailureLimit, Tolerate, ToleratedCase
 
 _SECTION = "failures.tolerate"
 _PATH = ("failures", "tolerate")

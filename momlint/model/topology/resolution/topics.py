@@ -14,10 +14,10 @@ from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.model.facts.inlets import Inlet
 from momlint.model.facts.syntaxes import has_wildcards
+from momlint.model.topology.filter_mistakes import regex_mistake, wildcard_mistake
 from momlint.model.topology.forbidden import NO_BROKERS, ForbiddenBrokers
-from momlint.model.topology.invalid_filters import regex_mistake, wildcard_mistake
 from momlint.model.topology.membership import ClusterMembership
-from momlint.model.topology.requirements.client_entries import is_queue
+from momlint.model.topology.requirements.clients import is_queue
 from momlint.model.topology.resolution.brokers import BrokerResolver
 from momlint.model.topology.resolution.clients import ClientResolver
 from momlint.model.topology.resolution.context import MAX_RELATED, ResolutionContext

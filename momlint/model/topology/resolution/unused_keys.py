@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from momlint.base.phrasing import listed, phrase
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.model.facts.forwarding import PLANNED_PRODUCTS
-from momlint.model.topology.requirements.client_entries import is_client
+from momlint.model.topology.requirements.clients import is_client
 from momlint.model.topology.resolution.context import MAX_RELATED, ResolutionContext
 from momlint.model.topology.sections.failures import tolerated_cases
 from momlint.model.topology.sections.protocol_keys import BRIDGED_KEYS, MEMBER_KEYS, ROUTED_KEYS, STORE_KEYS

@@ -25,8 +25,9 @@ from momlint.model.facts.selectors import LinkSelector
 from momlint.model.facts.wiring import Dialling, HubCluster, Variant, WireNeed
 from momlint.model.topology.covering import common_filters, overlap
 from momlint.model.topology.membership import ClusterMembership
-from momlint.model.topology.resolved import Colour, Group, Link, LinkFilter, Tolerate, Topology
+from momlint.model.topology.resolved import Colour, Group, Link, LinkFilter, Topology
 from momlint.model.topology.takeover import Role, targets_of
+from momlint.model.topology.tolerated import Tolerate
 
 
 def complete_links(topology: Topology, membership: ClusterMembership, written: int) -> None:

@@ -26,7 +26,7 @@ from momlint.source import MappingNode, Node, ScalarNode, SequenceNode
 from momlint.source.yaml_nodes import GeneratedMapping
 
 if TYPE_CHECKING:
-    from momlint.model.topology.resolved_messages import RequiredMessage
+    from momlint.model.topology.resolved import RequiredMessage
     from momlint.model.topology.rows import Row
     from momlint.model.topology.validation.mistakes import TypedVariable
     from momlint.model.topology.validation.unknown_keys import UnknownKey

@@ -27,7 +27,8 @@ from momlint.model.bridged.stores import ClusterStore, RequiredStores
 from momlint.model.bridged.topic_class import Step
 from momlint.model.facts.nats_settings import SOURCES
 from momlint.model.facts.stores import Cluster, Store
-from momlint.model.topology.resolved import Link, QueueSubscriber, Tolerate, Topology
+from momlint.model.topology.resolved import Link, QueueSubscriber, Topology
+from momlint.model.topology.tolerated import Tolerate
 from momlint.prove.bridged.stores.routes import RouteEnds, RouteFinder
 from momlint.prove.stores.outages import (
     MemberFailure,

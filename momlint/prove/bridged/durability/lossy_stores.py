@@ -27,9 +27,10 @@ from momlint.model.facts.forwarding import LINK_KINDS
 from momlint.model.facts.queue_limits import LIMIT_KEYS, QUEUE_RULES, Amount, ConfiguredLimit, QueueLimits
 from momlint.model.facts.stores import Store
 from momlint.model.topology.membership import declared_members
-from momlint.model.topology.resolved import Tolerate, Topology
+from momlint.model.topology.resolved import Topology
 from momlint.model.topology.service_levels import service_levels
 from momlint.model.topology.takeover import ROLES, targets_of
+from momlint.model.topology.tolerated import Tolerate
 from momlint.prove.bridged.durability.acknowledged import onward_steps
 from momlint.prove.bridged.durability.backlogs import is_covered
 from momlint.prove.bridged.stores.routes import RouteEnds, RouteFinder

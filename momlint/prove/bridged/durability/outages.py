@@ -34,8 +34,8 @@ from momlint.model.bridged.requirements import Requirement, Subscriber, requirem
 from momlint.model.bridged.scenarios import Scenario, failover_targets_of, rewired
 from momlint.model.bridged.topic_class import BrokerTopic, Path, Rewritten, Step, TopicClass
 from momlint.model.facts.durability import BacklogFailover, Durability, LinkDurability, of_filter
-from momlint.model.topology.resolved import Tolerate
 from momlint.model.topology.takeover import Role, targets_of
+from momlint.model.topology.tolerated import Tolerate
 from momlint.prove.bridged.choices.addresses import TrafficEnds, Ways
 from momlint.prove.bridged.choices.certainty import Certainty, Guarantees, graph_of, meets_fork
 from momlint.prove.bridged.confirm import ArrivalClaim, CrossCheck, OutageClaim

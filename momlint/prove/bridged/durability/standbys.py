@@ -20,9 +20,10 @@ from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.requirements import Requirement, Subscriber
 from momlint.model.bridged.stores import RequiredStores
 from momlint.model.bridged.subscriptions import Need
-from momlint.model.topology.resolved import UNLISTED, Tolerate, Topic, Topology
+from momlint.model.topology.resolved import UNLISTED, Topic, Topology
 from momlint.model.topology.service_levels import default_tolerate
 from momlint.model.topology.takeover import targets_of
+from momlint.model.topology.tolerated import Tolerate
 from momlint.prove.bridged.deliveries.violations import DeliveryVerdict, Lost
 from momlint.prove.bridged.failures.survival import Survival
 from momlint.prove.bridged.loops.search import Outcomes

@@ -23,8 +23,9 @@ from momlint.findings.verdict import Property, Trusted
 from momlint.model.bridged.known_faults import Faults
 from momlint.model.bridged.requirements import Requirement
 from momlint.model.bridged.scenarios import FailureUnit, Scenario
-from momlint.model.topology.resolved import Group, Tolerate
+from momlint.model.topology.resolved import Group
 from momlint.model.topology.service_levels import pooled, service_levels
+from momlint.model.topology.tolerated import Tolerate
 from momlint.prove.bridged.confirm import Queries
 from momlint.prove.bridged.deliveries.violations import DeliveryVerdict
 from momlint.prove.bridged.failures.exemptions import Exempt, RequiredPublishers, RouteGroup, ScenarioExemptions

@@ -13,8 +13,9 @@ from typing import NamedTuple
 
 from momlint.model.bridged.requirements import Requirement
 from momlint.model.topology.forbidden import NO_BROKERS
-from momlint.model.topology.resolved import Tolerate, Topology
+from momlint.model.topology.resolved import Topology
 from momlint.model.topology.service_levels import ServiceLevel, has_service_levels, service_levels
+from momlint.model.topology.tolerated import Tolerate
 from momlint.prove.bridged.choices.addresses import Ways
 from momlint.prove.bridged.loops.search import Outcomes
 from momlint.prove.bridged.requirements.listing import RequirementList

@@ -26,7 +26,7 @@ from momlint.model.bridged.requirements import Requirement, Subscriber
 from momlint.model.bridged.scenarios import MAX_FAILURES, Scenario, elements, may_fail, movable_brokers, split_nodes
 from momlint.model.bridged.topic_class import Group, Rewritten
 from momlint.model.topology.forbidden import NO_BROKERS
-from momlint.model.topology.resolved import Tolerate
+from momlint.model.topology.tolerated import Tolerate
 from momlint.prove.bridged.deliveries.requirements import check_requirements
 from momlint.prove.bridged.deliveries.violations import DeliveryVerdict
 from momlint.prove.bridged.failures.exemptions import RequiredPublishers, ScenarioExemptions

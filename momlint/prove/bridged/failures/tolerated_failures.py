@@ -33,7 +33,7 @@ from momlint.model.bridged.scenarios import (
     tolerance_of,
     tolerated,
 )
-from momlint.model.topology.resolved import Tolerate
+from momlint.model.topology.tolerated import Tolerate
 from momlint.prove.bridged.failures.screening import (
     Risks,
     Screening,

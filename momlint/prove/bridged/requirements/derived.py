@@ -25,8 +25,7 @@ from momlint.model.bridged.requirements import Binding, Requirement, Subscriber,
 from momlint.model.bridged.subscriptions import Need
 from momlint.model.bridged.topic_class import BrokerTopic, Rewritten, TopicClass
 from momlint.model.bridged.topic_sets import Constrained, Constraint, TopicSets
-from momlint.model.topology.resolved import Topic
-from momlint.model.topology.sharing import Sharing
+from momlint.model.topology.resolved import Sharing, Topic
 from momlint.prove.bridged.graph.arrivals import Followed, Follower, bit_set, members_of
 from momlint.prove.bridged.graph.topic_classes import Classes
 

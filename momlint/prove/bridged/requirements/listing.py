@@ -27,8 +27,7 @@ from momlint.model.bridged.scenarios import split_nodes
 from momlint.model.bridged.subscriptions import Need
 from momlint.model.bridged.topic_sets import Constrained, TopicSets, whole
 from momlint.model.topology.membership import declared_members
-from momlint.model.topology.resolved import UNLISTED, Topic
-from momlint.model.topology.sharing import Sharing
+from momlint.model.topology.resolved import UNLISTED, Sharing, Topic
 from momlint.prove.bridged.graph.arrivals import bit_set, members_of
 from momlint.prove.bridged.requirements.derived import Allowed, Arriving, Dropped, Ends, Reached, Sink, Source
 

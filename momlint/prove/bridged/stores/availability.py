@@ -18,8 +18,8 @@ from momlint.model.bridged.requirements import Flow
 from momlint.model.bridged.scenarios import NO_MOVES, Moves, scenario_of
 from momlint.model.bridged.stores import ClusterStore
 from momlint.model.topology.resolution.racks import racks_like
-from momlint.model.topology.resolved import Colour, Tolerate, Topic, Topology
-from momlint.model.topology.tolerated import FailureLimit
+from momlint.model.topology.resolved import Colour, Topic, Topology
+from momlint.model.topology.tolerated import FailureLimit, Tolerate
 from momlint.prove.bridged.confirm import CrossCheck, Engines, Queries
 from momlint.prove.stores.outages import (
     CopyPlacement,

@@ -25,9 +25,10 @@ from momlint.model.bridged.topic_sets import Constraint, whole
 from momlint.model.facts.designed_stores import different_numbers, store_at
 from momlint.model.facts.stores import Cluster
 from momlint.model.topology.membership import declared_members
-from momlint.model.topology.resolved import Tolerate, Topic
+from momlint.model.topology.resolved import Topic
 from momlint.model.topology.service_levels import default_tolerate
 from momlint.model.topology.takeover import Role, targets_of
+from momlint.model.topology.tolerated import Tolerate
 from momlint.prove.bridged.graph.arrivals import Follower, members_of
 from momlint.prove.bridged.requirements.listing import list_requirements
 from momlint.prove.exemptions import BrokerLosses

@@ -38,7 +38,7 @@ from momlint.model.bridged.stores import ClusterStore, RequiredStores, has_topic
 from momlint.model.bridged.streams import HeldStream
 from momlint.model.facts.designed_stores import clustering_of
 from momlint.model.facts.stores import Cluster
-from momlint.model.topology.resolved import Tolerate
+from momlint.model.topology.tolerated import Tolerate
 from momlint.prove.bridged.confirm import Queries
 from momlint.prove.bridged.deliveries.violations import DeliveryVerdict
 from momlint.prove.bridged.failures.colours import counting_apart

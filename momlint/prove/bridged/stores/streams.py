@@ -43,8 +43,8 @@ from momlint.model.facts.stores import Cluster, Store
 from momlint.model.topology.covering import TopicIndex
 from momlint.model.topology.covering import covers as filter_covers
 from momlint.model.topology.nats_paths import Hop, common_subject, forwards_all
-from momlint.model.topology.resolved import Tolerate
 from momlint.model.topology.takeover import targets_of
+from momlint.model.topology.tolerated import Tolerate
 from momlint.prove.bridged.stores.availability import Situation
 from momlint.prove.bridged.stores.routes import RouteEnds, RouteFinder
 from momlint.prove.stores.outages import exactly, outage_of, processes_of

@@ -20,9 +20,9 @@ from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.requirements import requirements_of
 from momlint.model.bridged.stores import ClusterStore, RequiredStores
 from momlint.model.facts.stores import Cluster, Store
-from momlint.model.topology.resolved import Tolerate, Topology
+from momlint.model.topology.resolved import Topology
 from momlint.model.topology.service_levels import service_levels
-from momlint.model.topology.tolerated import FailureLimit
+from momlint.model.topology.tolerated import FailureLimit, Tolerate
 from momlint.prove.certificates.bridged.loops import Unproved
 from momlint.prove.stores.domains import DomainOutage, DomainResult, domain_outages, judge_store
 

@@ -24,7 +24,8 @@ from momlint.prove.certificates.routed.form import CUT, NONE, InvalidCertificate
 
 if TYPE_CHECKING:
     from momlint.model.routed.recovery_tables import RecoveryTable
-    from momlint.model.topology.resolved import Tolerate, Topic, Topology
+    from momlint.model.topology.resolved import Topic, Topology
+    from momlint.model.topology.tolerated import Tolerate
 
 
 Ints = NDArray[np.int64]

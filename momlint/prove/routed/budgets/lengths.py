@@ -41,8 +41,8 @@ from momlint.model.routed.budgets import (
     Route,
 )
 from momlint.model.routed.queries import Case, Cases, Enclosure, FailedIndices, Labels, Path
-from momlint.model.topology.resolved import Tolerate
 from momlint.model.topology.takeover import targets_of
+from momlint.model.topology.tolerated import Tolerate
 from momlint.prove.routed.budgets.longest import Choices, Towards
 from momlint.prove.routed.budgets.reductions import TwinRoutes, Twins, classes_of
 from momlint.prove.routed.cases import (

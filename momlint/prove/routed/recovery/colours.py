@@ -25,10 +25,9 @@ from momlint.base.errors import UsageError
 from momlint.findings import Place
 from momlint.model.formulas.vocabulary import with_normal_operation
 from momlint.model.routed.arcs import Elements
-from momlint.model.topology.resolved import Colour, Tolerate, Topology
-from momlint.model.topology.resolved_plans import PlanRecord
+from momlint.model.topology.resolved import Colour, PlanRecord, Topology
 from momlint.model.topology.service_levels import has_service_levels
-from momlint.model.topology.tolerated import describe_cases, weighted_overlaps
+from momlint.model.topology.tolerated import Tolerate, describe_cases, weighted_overlaps
 from momlint.model.topology.uplinks import hub_routed
 from momlint.source.quoting import yaml_list
 

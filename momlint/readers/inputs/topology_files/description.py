@@ -24,8 +24,8 @@ from momlint.model.network.model import Route
 from momlint.model.network.peers import ManifestSettings, PeerKey, Resolution
 from momlint.model.topology.design import servers_by_cluster
 from momlint.model.topology.load import LoadedTopology, Loader, read_documents, read_without_tables
+from momlint.model.topology.requirements.clients import with_client_items
 from momlint.model.topology.requirements.dividing import CandidateTopology, divide, written_names
-from momlint.model.topology.requirements.plain_clients import with_client_items
 from momlint.model.topology.resolution.designed_members import namesakes
 from momlint.model.topology.validation.validate import ValidatedDocument, changed
 from momlint.model.topology.written_members import WrittenMember

@@ -14,7 +14,7 @@ from momlint.readers.inputs.topology_files.manifest import settings_of
 from momlint.readers.products.registry import PRODUCTS
 
 if TYPE_CHECKING:
-    from momlint.model.network.designed import DesignedLink
+    from momlint.model.network.designed_links import DesignedLink
     from momlint.model.topology.validation.validate import ValidatedDocument
 
 

@@ -34,7 +34,7 @@ from momlint.model.network.topics import has_wildcard
 from momlint.model.topology.files import directory, is_address
 from momlint.model.topology.files import join as join_path
 from momlint.model.topology.load import LoadedTopology, Reject, config_place, version_place
-from momlint.model.topology.requirements.client_entries import HopIndex, RequirementEnd
+from momlint.model.topology.requirements.clients import HopIndex, RequirementEnd
 from momlint.model.topology.requirements.partial_lists import lists_only_requirements
 from momlint.model.topology.takeover import target_names
 from momlint.model.topology.validation.validate import ValidatedDocument

@@ -6,7 +6,15 @@ from collections.abc import Iterator, Sequence
 
 from momlint.model.network.broker import Broker
 from momlint.model.network.clusters import location_of
-from momlint.model.network.facts import EVERYONE, Ability, DeclaredStore, Fact, NameRule, NameRules, UnknownFacts
+from momlint.model.network.declared_facts import (
+    EVERYONE,
+    Ability,
+    DeclaredStore,
+    Fact,
+    NameRule,
+    NameRules,
+    UnknownFacts,
+)
 from momlint.model.network.network import Network
 from momlint.model.network.topics import Words
 from momlint.readers.products.activemq.model import KINDS, settings_of

@@ -24,11 +24,11 @@ from momlint.findings import Severity
 from momlint.model.facts.choices import ChoiceCause
 from momlint.model.network.addresses import Address
 from momlint.model.network.broker import Broker
+from momlint.model.network.choices import replicas_at
 from momlint.model.network.locations import At
 from momlint.model.network.model import AnyOf, End, NodeId, Route
 from momlint.model.network.peers import Linked, Peers
 from momlint.model.network.queues import QueueRoute, QueueRoutes
-from momlint.model.network.replicas import replicas_at
 from momlint.model.network.topics import EVERYTHING, TooMany, Words, example, literal
 from momlint.readers.products.activemq.attachments import ClientAttachments
 from momlint.readers.products.activemq.connectors import DECLARE_PEERS, check_reconnects

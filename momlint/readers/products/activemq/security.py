@@ -10,9 +10,8 @@ import posixpath
 from typing import Final
 
 from momlint.model.network.locations import At, Token
-from momlint.model.network.passwords import PlainPassword
 from momlint.model.network.topics import Words, covered
-from momlint.model.network.users import UNKNOWN_CREDENTIALS, Credentials, User, UserList
+from momlint.model.network.users import UNKNOWN_CREDENTIALS, Credentials, PlainPassword, User, UserList
 from momlint.readers.products.activemq.config import ActiveMqConfig, attribute
 from momlint.readers.products.activemq.image import CONFIG_FOLDER, is_stock
 from momlint.readers.products.activemq.model import KINDS, Authorisation, NetworkConnector, pattern_of, patterns

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 
 from momlint.model.network.broker import Broker
 from momlint.model.network.clusters import location_of
-from momlint.model.network.facts import (
+from momlint.model.network.declared_facts import (
     RECEIVE,
     Ability,
     DeclaredStore,

@@ -13,10 +13,18 @@ from momlint.base.phrasing import phrase
 from momlint.model.network.hop_facts import Prerequisite
 from momlint.model.network.locations import At, Token
 from momlint.model.network.model import Route
-from momlint.model.network.passwords import Password, Pbkdf2Hash, PlainPassword
 from momlint.model.network.rights import Grant, Login, RequiredRight
 from momlint.model.network.topics import subsumes, words_of
-from momlint.model.network.users import ANONYMOUS, UNKNOWN_CREDENTIALS, Credentials, User, UserList
+from momlint.model.network.users import (
+    ANONYMOUS,
+    UNKNOWN_CREDENTIALS,
+    Credentials,
+    Password,
+    Pbkdf2Hash,
+    PlainPassword,
+    User,
+    UserList,
+)
 from momlint.readers.formats.containers import Container
 from momlint.readers.products.artemis.brokers import ArtemisBrokers, overlaps
 from momlint.readers.products.artemis.config import ArtemisConfig

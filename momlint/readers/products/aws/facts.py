@@ -14,7 +14,15 @@ from itertools import product
 from typing import Any, Final
 
 from momlint.model.network.broker import Broker
-from momlint.model.network.facts import EVERYONE, Ability, DeclaredStore, Fact, NameRule, NameRules, UnknownFacts
+from momlint.model.network.declared_facts import (
+    EVERYONE,
+    Ability,
+    DeclaredStore,
+    Fact,
+    NameRule,
+    NameRules,
+    UnknownFacts,
+)
 from momlint.model.network.network import Network
 from momlint.readers.products.aws.arns import (
     ACCOUNT,

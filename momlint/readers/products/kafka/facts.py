@@ -8,7 +8,7 @@ from typing import Final
 
 from momlint.model.facts.stores import Location
 from momlint.model.network.broker import Broker
-from momlint.model.network.facts import (
+from momlint.model.network.declared_facts import (
     EVERYONE,
     Ability,
     DeclaredStore,

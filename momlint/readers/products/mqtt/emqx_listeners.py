@@ -10,8 +10,7 @@ from momlint.base.phrasing import phrase
 from momlint.model.network.addresses import Address, read_address, read_port
 from momlint.model.network.hop_facts import SizeLimit
 from momlint.model.network.model import Listener
-from momlint.model.network.passwords import PlainPassword
-from momlint.model.network.users import User, UserList
+from momlint.model.network.users import PlainPassword, User, UserList
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.config_tree import ConfigEntry, ConfigScalar, Items, Map, Value
 from momlint.readers.products.mqtt.connections import (

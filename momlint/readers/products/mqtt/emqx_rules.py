@@ -15,9 +15,9 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from momlint.base.phrasing import phrase
-from momlint.model.network.filter_layers import MAX_FILTERS
 from momlint.model.network.locations import At, Token
 from momlint.model.network.model import HERE, Filter, Route
+from momlint.model.network.topics import MAX_FILTERS
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.config_tree import ConfigEntry, ConfigScalar, Items, Map, Value
 from momlint.readers.products.context import ReaderContext

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from momlint.model.facts.stores import Location
 from momlint.model.network.broker import Broker
 from momlint.model.network.clusters import location_of
-from momlint.model.network.facts import EVERYONE, Ability, Fact, NameRule, NameRules, UnknownFacts
+from momlint.model.network.declared_facts import EVERYONE, Ability, Fact, NameRule, NameRules, UnknownFacts
 from momlint.model.network.network import Network
 from momlint.readers.products.mqtt.acl import AclRule, located_rules
 from momlint.readers.products.mqtt.server import ListenerAccess, server_of

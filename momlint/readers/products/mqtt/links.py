@@ -21,11 +21,11 @@ from momlint.base.hosts import is_loopback
 from momlint.base.phrasing import phrase
 from momlint.model.network.addresses import Address
 from momlint.model.network.broker import Broker, BrokerView
-from momlint.model.network.filter_layers import MAX_FILTERS, is_doubtful_overlap, layers_of
-from momlint.model.network.filter_layers import may_overlap as filters_may_overlap
 from momlint.model.network.locations import At
 from momlint.model.network.model import ClientId, Destination, End, Filter, NodeId, Route
 from momlint.model.network.peers import Attachment, AttachmentRequest, Linked, Peers, Unattached
+from momlint.model.network.topics import MAX_FILTERS, is_doubtful_overlap, layers_of
+from momlint.model.network.topics import may_overlap as filters_may_overlap
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.linker import Linker
 from momlint.readers.products.mqtt.bridge_acls import BridgeTarget, user_logins, with_acls, without_system_topics

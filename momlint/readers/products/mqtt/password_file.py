@@ -9,8 +9,7 @@ from dataclasses import dataclass
 from functools import lru_cache
 from typing import Final
 
-from momlint.model.network.passwords import Password, Pbkdf2Hash, PlainPassword, SaltedHash
-from momlint.model.network.users import User
+from momlint.model.network.users import Password, Pbkdf2Hash, PlainPassword, SaltedHash, User
 from momlint.readers.products.container_files import is_stand_in
 from momlint.source.placeholders import unknown_names
 

@@ -11,9 +11,9 @@ from momlint.model.facts.stores import StoreSetting
 from momlint.model.network import hop_facts
 from momlint.model.network.addresses import read_port
 from momlint.model.network.clusters import location_of
-from momlint.model.network.filter_layers import MAX_FILTERS
 from momlint.model.network.locations import TOP
 from momlint.model.network.model import Listener
+from momlint.model.network.topics import MAX_FILTERS
 from momlint.model.network.users import UserList
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.context import ReaderContext

@@ -26,8 +26,7 @@ from momlint.model.network.clusters import location_of
 from momlint.model.network.hop_facts import Connection, Prerequisite, SizeLimit
 from momlint.model.network.locations import At, Token
 from momlint.model.network.model import Listener
-from momlint.model.network.passwords import PlainPassword
-from momlint.model.network.users import User, UserList
+from momlint.model.network.users import PlainPassword, User, UserList
 from momlint.readers.formats.containers import Container
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.container_files import StockImage, has_path, is_predictable

@@ -20,8 +20,8 @@ from momlint.model.network.broker import Broker
 from momlint.model.network.clusters import location_of
 from momlint.model.network.locations import Token
 from momlint.model.network.network import Network
-from momlint.model.network.passwords import PlainPassword
 from momlint.model.network.rights import ClientRights, Grant, Login, RequiredRight
+from momlint.model.network.users import PlainPassword
 from momlint.readers.products.config_tree import ConfigEntry
 from momlint.readers.products.nats.clients import has_own_mqtt_login, subjects_of, user_of
 from momlint.readers.products.nats.listeners import UserLists

@@ -14,7 +14,7 @@ from functools import cached_property
 
 from momlint.base.components import DisjointSets
 from momlint.base.phrasing import phrase
-from momlint.model.network.designed import DesignedLink
+from momlint.model.network.designed_links import DesignedLink
 from momlint.model.network.locations import Token
 from momlint.model.network.model import Node
 from momlint.readers.products.builder import BrokerBuilder

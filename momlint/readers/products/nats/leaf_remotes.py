@@ -24,8 +24,8 @@ from momlint.base.phrasing import listed, phrase
 from momlint.model.facts.choices import ChoiceCause
 from momlint.model.facts.wiring import HubCluster
 from momlint.model.network.addresses import Address
+from momlint.model.network.choices import replica_cause
 from momlint.model.network.model import AnyOf, NodeId
-from momlint.model.network.replicas import replica_cause
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.certificates import rely_on
 from momlint.readers.products.nats.meshes import Meshes, may_have_gateway

@@ -11,8 +11,7 @@ from typing import Final
 from momlint.model.network.broker import Broker
 from momlint.model.network.locations import At
 from momlint.model.network.model import Listener
-from momlint.model.network.passwords import PlainPassword
-from momlint.model.network.users import User, UserList
+from momlint.model.network.users import PlainPassword, User, UserList
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.config_tree import ConfigEntry, Map
 from momlint.readers.products.nats.operator_mode import OPERATOR, RESOLVER

@@ -27,9 +27,9 @@ from momlint.model.facts.choices import Choice, ChoiceCause
 from momlint.model.facts.selectors import LinkSelector
 from momlint.model.facts.wiring import Wiring
 from momlint.model.network.addresses import Address
+from momlint.model.network.choices import replicas_at
 from momlint.model.network.locations import At, Token
 from momlint.model.network.model import Cut, End, Filter, Route
-from momlint.model.network.replicas import replicas_at
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.linker import Linker
 from momlint.readers.products.nats.server import core_durability, server_of

@@ -12,8 +12,7 @@ from urllib.parse import unquote
 
 from momlint.model.network.broker import Broker
 from momlint.model.network.locations import At, Token
-from momlint.model.network.passwords import BcryptHash, Password, PlainPassword
-from momlint.model.network.users import ANONYMOUS, Credentials
+from momlint.model.network.users import ANONYMOUS, BcryptHash, Credentials, Password, PlainPassword
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.config_tree import ConfigEntry, ConfigScalar, Map
 from momlint.readers.products.container_files import is_stand_in

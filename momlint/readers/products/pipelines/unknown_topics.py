@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from momlint.findings import Problem
-from momlint.model.network.attaching import SAMPLE
+from momlint.model.network.linking import SAMPLE
 from momlint.model.network.network import Link, Network
 from momlint.source.gaps import Effect, Gap, has_effect
 

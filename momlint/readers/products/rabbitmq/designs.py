@@ -10,7 +10,7 @@ from collections import Counter
 from collections.abc import Sequence
 
 from momlint.model.facts.forwarding import FEDERATION_HOPS
-from momlint.model.network.designed import DesignedLink
+from momlint.model.network.designed_links import DesignedLink
 from momlint.model.network.locations import Token
 from momlint.model.network.model import Node
 from momlint.readers.products.builder import BrokerBuilder

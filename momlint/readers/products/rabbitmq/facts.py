@@ -10,7 +10,7 @@ from typing import Final
 
 from momlint.model.network.broker import Broker
 from momlint.model.network.clusters import location_of
-from momlint.model.network.facts import (
+from momlint.model.network.declared_facts import (
     APPLY,
     RECEIVE,
     Ability,

@@ -18,7 +18,8 @@ from momlint.findings import Draft, Place, RelatedDraft
 from momlint.model.bridged.requirements import Requirement
 from momlint.model.facts.stores import Cluster, Location, Placement
 from momlint.model.topology.covering import TopicIndex
-from momlint.model.topology.resolved import Tolerate, Topology
+from momlint.model.topology.resolved import Topology
+from momlint.model.topology.tolerated import Tolerate
 from momlint.prove.bridged.stores.routes import RouteEnds, RouteFinder, possible_steps
 from momlint.prove.conclusions import Assumed, Unchecked
 from momlint.prove.stores.domains import pinned_domains

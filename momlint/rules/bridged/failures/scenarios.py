@@ -37,7 +37,7 @@ from momlint.model.bridged.scenarios import (
     tolerance_of,
 )
 from momlint.model.topology.membership import has_members_or_zones
-from momlint.model.topology.resolved import Tolerate
+from momlint.model.topology.tolerated import Tolerate
 from momlint.prove.bridged.confirm import Queries
 from momlint.prove.bridged.deliveries.violations import DeliveryVerdict
 from momlint.prove.bridged.failures.colours import Bases, counting_apart

@@ -19,7 +19,8 @@ from momlint.model.facts.designed_stores import CLUSTERING, EntryStore, store_at
 from momlint.model.facts.designed_streams import StoredSubject
 from momlint.model.facts.stores import Cluster
 from momlint.model.topology.covering import TopicIndex
-from momlint.model.topology.resolved import Tolerate, Topic
+from momlint.model.topology.resolved import Topic
+from momlint.model.topology.tolerated import Tolerate
 from momlint.prove.bridged.stores.search import NormalStreams, StreamResult, WorkingRoute
 from momlint.prove.bridged.stores.streams import RequiredRoute, ScenarioStreams, StreamFault
 from momlint.prove.conclusions import Ledger

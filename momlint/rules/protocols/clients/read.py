@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place
 from momlint.model.formulas.syntax import FormulaError
-from momlint.model.topology.places import pubsub_places as places
+from momlint.model.topology import places
 from momlint.model.topology.validation.nearest import did_you_mean
 from momlint.rules.interface import declared_twice
 from momlint.rules.protocols.clients.model import (
@@ -27,7 +27,7 @@ from momlint.rules.protocols.clients.model import (
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
-    from momlint.model.topology.sections.pubsub_model import (
+    from momlint.model.topology.sections.protocols import (
         ClientsEntry,
         PropertyEntry,
         PubsubBrokerEntry,
@@ -92,19 +92,19 @@ class _Read:
         for number, model in self.models:
             for name, entry in (model.messages or {}).items():
                 topic, retained = (entry.topic, entry.retained) if entry is not None else (DEFAULT_TOPIC, False)
-                value = (topic, retained, places.message(number, name))
+                value = (topic, retained, places.pubsub_message(number, name))
                 if name in messages:
                     self.drafts.append(declared_twice(f"message `{name}`", value[2], messages[name][2]))
                 else:
                     messages[name] = value
             for name, role in (model.clients or {}).items():
-                place = places.role(number, name)
+                place = places.pubsub_role(number, name)
                 if name in roles:
                     self.drafts.append(declared_twice(f"role `{name}`", place, roles[name][1]))
                 else:
                     roles[name] = role, place
             if model.broker is not None:
-                place = places.broker(number)
+                place = places.pubsub_broker(number)
                 if broker is not None:
                     self.drafts.append(declared_twice(phrase("clients-broker"), place, broker[1]))
                 else:

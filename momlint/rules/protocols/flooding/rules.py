@@ -32,7 +32,7 @@ from momlint.solvers.sessions import SolverLimits
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.resolved import Topology
-    from momlint.model.topology.sections.simulation_model import SimulationEntry
+    from momlint.model.topology.sections.protocols import SimulationEntry
     from momlint.prove.routed.recovery.colours import FailedElements
     from momlint.rules.interface import Request
 
@@ -390,11 +390,11 @@ class WrapSetting(NamedTuple):
 
 def setting_of(loaded: LoadedTopology) -> WrapSetting:
     """Read how the topology compares sequence numbers. The default is `serial`."""
-    from momlint.model.topology.places import simulation_places
+    from momlint.model.topology import places as simulation_places
 
     for document, checked in enumerate(loaded.checked):
         section: SimulationEntry | None = None if checked.model is None else checked.model.simulation
         if section is not None and section.pcrt is not None:
             naive = section.pcrt.wrap == "naive"
-            return WrapSetting(naive, simulation_places.wrap(document) if naive else None)
+            return WrapSetting(naive, simulation_places.pcrt_wrap(document) if naive else None)
     return WrapSetting(naive=False, place=None)

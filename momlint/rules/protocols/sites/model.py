@@ -19,14 +19,14 @@ from momlint.base.decimals import decimal_of
 from momlint.base.phrasing import phrase
 from momlint.base.search import shortest_paths
 from momlint.findings import Draft, Place
-from momlint.model.topology.places import delivery_places
+from momlint.model.topology import places as delivery_places
 from momlint.model.topology.service_levels import default_tolerate
 from momlint.model.topology.validation.nearest import did_you_mean
 from momlint.rules.interface import declared_twice
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
-    from momlint.model.topology.sections.delivery_model import ClientEntry, DeliveryEntry, SiteEntry
+    from momlint.model.topology.sections.protocols import ClientEntry, DeliveryEntry, SiteEntry
 
 
 #: The pseudo-site of a publisher. Real sites are numbered from 0.

@@ -16,7 +16,7 @@ from momlint.base.errors import ReplayError
 from momlint.base.phrasing import listed, phrase
 from momlint.base.rule_files import codes_with, traits_of
 from momlint.findings import Draft, Place, RelatedDraft, Witness
-from momlint.model.topology.places import delivery_places
+from momlint.model.topology import places
 from momlint.prove.bounded import CROSS_CHECK_RLIMIT, EXPLORER, SOLVER, BoundedCheck, BoundedCheckTimeout
 from momlint.rules.protocols.sites.explore import explore
 from momlint.rules.protocols.sites.model import (
@@ -303,7 +303,7 @@ class _FindingBuilder:
         """Build the finding, located at the setting that causes the fault or else in the `delivery` section."""
         violation = self.violation
         causes = violation.causes
-        place = self._place(causes[0]) if causes else delivery_places.value(self.settings.place, "order")
+        place = self._place(causes[0]) if causes else places.value(self.settings.place, "order")
         names = [self.event(event) for event in self.trace.events]
         affected = [self.clients[subscriber] for subscriber in self.trace.subscribers]
         return Draft(
@@ -325,7 +325,7 @@ class _FindingBuilder:
         )
 
     def _place(self, cause: str) -> Place:
-        return delivery_places.entry(self.settings.place, _ENTRY.get(cause, cause))
+        return places.entry(self.settings.place, _ENTRY.get(cause, cause))
 
     def _related(self, subscriber: Place) -> list[RelatedDraft]:
         tolerance = self.case.design.tolerance

@@ -27,7 +27,7 @@ from momlint.base.rule_files import codes_with
 from momlint.findings import Draft, Place, Proof, ProvedStatement, RelatedDraft, Summary, Witness
 from momlint.findings.catalogue import Check, rule_names
 from momlint.findings.verdict import Property, counted_engine_use
-from momlint.model.topology.places import delivery_places
+from momlint.model.topology import places
 from momlint.model.topology.validation.nearest import did_you_mean
 from momlint.rules.interface import Outcome, Request, verdicts
 from momlint.rules.protocols.sites.queries import FailoverCheck, drafts
@@ -202,7 +202,7 @@ def _related(starvation: Starvation) -> Iterator[RelatedDraft]:
     labels[publisher.name] = f"publishes `{missing}` and `{held}`" if other is publisher else f"publishes `{held}`"
     for name in dict.fromkeys((other.name, publisher.name)):
         client = other if name == other.name else publisher
-        yield RelatedDraft(delivery_places.entry(client.place, "publishes"), labels[name])
+        yield RelatedDraft(places.entry(client.place, "publishes"), labels[name])
 
 
 def _trace(case: DesignCase, starvation: Starvation) -> Iterator[str]:
@@ -290,7 +290,7 @@ def find_sequencer_out_of_reach(case: DesignCase) -> Iterator[Draft]:
             related=[
                 RelatedDraft(site.place.key, "the path to the sequencer crosses this site"),
                 *(RelatedDraft(other.place.key, "also disconnected") for other in publishers[1:]),
-                RelatedDraft(delivery_places.entry(settings.place, "order"), "total order requires the sequencer"),
+                RelatedDraft(places.entry(settings.place, "order"), "total order requires the sequencer"),
             ],
             data={"publishers": names, "failed": failed},
         )
@@ -360,7 +360,7 @@ def cycles(sites: tuple[Site, ...]) -> Iterator[list[int]]:
 
 
 def _parent(site: Site) -> Place:
-    return delivery_places.value(site.place, "parent")
+    return places.value(site.place, "parent")
 
 
 def find_too_few_replicas(case: DesignCase) -> Iterator[Draft]:
@@ -397,7 +397,7 @@ def find_unfair_sequencer(case: DesignCase) -> Iterator[Draft]:
     current, better = tree.sites[sequencer].name, tree.sites[best].name
     yield Draft(
         "MOM824",
-        delivery_places.entry(settings.place, "order" if settings.sequencer is None else "sequencer"),
+        places.entry(settings.place, "order" if settings.sequencer is None else "sequencer"),
         phrase(
             "unfair-sequencer",
             here=current,

@@ -10,7 +10,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from momlint.model.routed.queries import Cut, QueryProved, QueryUndecided
-from momlint.model.topology.resolved import Tolerate
+from momlint.model.topology.tolerated import Tolerate
 from momlint.prove.routed.graph.cuts import AdjacencyLists, forest, immediate_dominators, strong_parts, suspects
 from momlint.prove.routed.graph.engine import GraphEngine
 from momlint.solvers.routed import SmtEngine

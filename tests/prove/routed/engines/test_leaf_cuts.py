@@ -9,7 +9,7 @@ from random import Random
 
 import pytest
 
-from momlint.model.topology.resolved import Tolerate
+from momlint.model.topology.tolerated import Tolerate
 from tests.support.budget import seeds
 from tests.support.failing import Pair, Topology, first_cut
 from tests.support.strategies import L

@@ -6,8 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Literal
 
 from momlint.findings import Place
-from momlint.model.topology.resolved import Broker, Colour, Link, Topic, Topology
-from momlint.model.topology.resolved_tables import RecoveryRow, TableRow
+from momlint.model.topology.resolved import Broker, Colour, Link, RecoveryRow, TableRow, Topic, Topology
 
 
 def place(*path: str | int) -> Place:

@@ -18,8 +18,9 @@ from momlint.model.recovery.columns import RecoveryProblem
 from momlint.model.recovery.read import RecoveryFile, read_recovery
 from momlint.model.routed.recovery_tables import RecoveryTable, table_of_rows
 from momlint.model.topology import load_source
-from momlint.model.topology.resolved import Broker, Link, Tolerate
+from momlint.model.topology.resolved import Broker, Link
 from momlint.model.topology.takeover import FailoverTargets
+from momlint.model.topology.tolerated import Tolerate
 from momlint.plan.recovery.tables import RecoveryPlan, plan
 from momlint.plan.recovery.write import failures_yaml, uses_except, write_recovery
 from momlint.source import read_source

@@ -10,7 +10,8 @@ from hypothesis import strategies as st
 
 from momlint.base.errors import UsageError
 from momlint.findings import Place
-from momlint.model.topology.resolved import Colour, Group, Tolerate
+from momlint.model.topology.resolved import Colour, Group
+from momlint.model.topology.tolerated import Tolerate
 from momlint.plan.recovery.tables import neighbour_counts, plan, row_bound
 from momlint.prove.routed.recovery.colours import FailedElements, count_tolerated, planned_colours, tolerated
 from tests.prove.routed.recovery.topologies import (

@@ -12,7 +12,8 @@ import topohub
 
 from momlint.model.routed.overlay import NO_HOP
 from momlint.model.routed.tables import next_hops
-from momlint.model.topology.resolved import Tolerate, Topology
+from momlint.model.topology.resolved import Topology
+from momlint.model.topology.tolerated import Tolerate
 from momlint.plan.recovery.tables import plan
 from momlint.prove.routed.recovery.tables import uncondense
 from tests.prove.routed.recovery.topologies import make_topology, oracle_next_hops

@@ -12,8 +12,8 @@ from hypothesis import strategies as st
 
 from momlint.model.routed.overlay import NO_HOP, NO_ROW
 from momlint.model.routed.recovery_tables import RecoveryTable, table_of_rows
-from momlint.model.topology.resolved import Tolerate
-from momlint.model.topology.resolved_tables import RecoveryRow
+from momlint.model.topology.resolved import RecoveryRow
+from momlint.model.topology.tolerated import Tolerate
 from momlint.plan.recovery.tables import look_up, plan
 from momlint.prove.routed.recovery.tables import ExpandedTables, uncondense
 from tests.prove.routed.recovery.topologies import NOWHERE, expand, random_topology

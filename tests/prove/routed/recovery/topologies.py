@@ -9,7 +9,8 @@ import networkx as nx
 
 from momlint.findings import Place
 from momlint.model.routed.recovery_tables import RecoveryTable
-from momlint.model.topology.resolved import Broker, Colour, Link, Tolerate, Topology
+from momlint.model.topology.resolved import Broker, Colour, Link, Topology
+from momlint.model.topology.tolerated import Tolerate
 from momlint.prove.routed.recovery.colours import FailedElements
 
 NOWHERE = Place(0, ())

@@ -2,8 +2,7 @@
 
 import pytest
 
-from momlint.model.network.passwords import BcryptHash, Pbkdf2Hash, PlainPassword, SaltedHash
-from momlint.model.network.users import Credentials
+from momlint.model.network.users import BcryptHash, Credentials, Pbkdf2Hash, PlainPassword, SaltedHash
 
 #: From the test vectors of crypt_blowfish.
 BCRYPT = "$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW"

@@ -14,7 +14,7 @@ from collections import defaultdict
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from momlint.model.network.facts import READS_ALL_GRANTS
+from momlint.model.network.declared_facts import READS_ALL_GRANTS
 from momlint.readers.formats.resources import Attributes, Resource
 from momlint.readers.formats.strings import LocatedString
 from momlint.readers.products.aws.arns import arn_of, kind_of

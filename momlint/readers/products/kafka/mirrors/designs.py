@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from momlint.base.regex import expression_in
-from momlint.model.network.designed import DesignedLink
+from momlint.model.network.designed_links import DesignedLink
 from momlint.model.network.locations import Token
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.context import ReaderContext

@@ -13,8 +13,7 @@ from typing import Final
 from momlint.base.phrasing import phrase
 from momlint.model.network.broker import BrokerView
 from momlint.model.network.model import Listener
-from momlint.model.network.passwords import PlainPassword
-from momlint.model.network.users import UNKNOWN_CREDENTIALS, Credentials, User, UserList
+from momlint.model.network.users import UNKNOWN_CREDENTIALS, Credentials, PlainPassword, User, UserList
 from momlint.readers.formats.containers import Container
 from momlint.readers.products.container_files import StockImage, has_path
 from momlint.readers.products.context import ReaderContext

@@ -27,8 +27,7 @@ from momlint.base.screening import NameTest, read_if_matching
 from momlint.findings.verdict import Condition
 from momlint.model.network.broker import Broker, BrokerView
 from momlint.model.network.hop_facts import Feature, FeatureNeed, RefusalWording
-from momlint.model.network.passwords import PlainPassword
-from momlint.model.network.users import User, UserList
+from momlint.model.network.users import PlainPassword, User, UserList
 from momlint.readers.formats.callers import CachedSearch
 from momlint.readers.formats.containers import Container
 from momlint.readers.formats.filesystem import below, files_below, root_of

@@ -23,10 +23,10 @@ from momlint.model.facts.inlets import Inlet
 from momlint.model.facts.stores import Location
 from momlint.model.facts.syntaxes import SYNTAXES
 from momlint.model.network.addresses import Address
+from momlint.model.network.linking import inlet_of
 from momlint.model.network.locations import TOP, Token
 from momlint.model.network.model import Cause, Destination, DestinationKind, End, Filter, NodeId, Route
 from momlint.model.network.peers import Attachment, AttachmentRequest, Unattached
-from momlint.model.network.required_queues import inlet_of
 from momlint.model.network.topics import Words
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.rabbitmq.exchanges.routing import Entry, KeyFlow

@@ -12,8 +12,8 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from momlint.model.network.locations import At, Token
-from momlint.model.network.passwords import Password, PlainPassword, SaltedHash
 from momlint.model.network.rights import Grant
+from momlint.model.network.users import Password, PlainPassword, SaltedHash
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.container_files import is_stand_in
 from momlint.readers.products.rabbitmq.nodes.node_config import is_written

@@ -83,7 +83,7 @@ class EndNames:
 
     def _choices(self, link: Link, end: End, order: list[str], other: str, *, at_head: bool) -> Iterator[AddressChoice]:
         """Yield the choices of an end, and insert their nodes into the `order` in which the end tries nodes."""
-        from momlint.model.network.replicas import choices_of
+        from momlint.model.network.choices import choices_of
 
         route = link.route
         for nodes, cause in choices_of(link.owner, end, self._peers):

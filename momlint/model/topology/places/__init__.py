@@ -1,4 +1,0 @@
-"""Builds the source locations of entries in the sections that an analyser reads itself.
-
-Start with `pubsub_places`.
-"""
