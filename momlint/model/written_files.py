@@ -1,8 +1,7 @@
 """Defines the list that ``render --to compose`` keeps in the folder of a design's files.
 
-Defines what the list of a written folder records about the running brokers.
-
-An item is one thing that outlasts a run of ``render``, such as a volume, a stream or a login:
+The list names the written files, and records the *items* of the running brokers. An item is one thing that outlasts a
+run of ``render``, such as a volume, a stream or a login:
 
     {"stream": {"hub/ORDERS": {"replicas": 3}, "hub/AUDIT": {"replicas": 1, "retired": true}}}
 

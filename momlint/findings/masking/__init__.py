@@ -5,7 +5,7 @@ There are two layers. Patterns recognise a secret by its context (a setting name
 also masks the credentials that readers have evaluated (see `momlint.source.credentials`).
 
 Patterns miss a secret in a damaged line. So in every file that is not a topology file, `understood` also masks each
-word of an excerpt that momlint has not understood, and `unread` masks that word in messages.
+word of an excerpt that momlint has not understood, and masks that word in messages.
 
 A masked line keeps its length. Print it, and any column in it, only through `lengths`.
 """

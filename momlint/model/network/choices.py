@@ -1,12 +1,10 @@
-"""Creates the `Choice` of routes that compete for messages, and collects the choices that have several outcomes.
+"""Describes the choices that brokers make at run time, and collects those that have several outcomes.
 
-For example, two shovels that consume from one queue each get only some of its messages. Their routes are the
-*alternatives* of one *group*.
+Routes may compete for messages. For example, two shovels that consume from one queue each get only some of its
+messages. Their routes are the *alternatives* of one *group*.
 
-Finds the replicas that one address may lead to, and describes them as a choice at that end of a route.
-
-For example, a Kubernetes Service may select three independent Mosquitto pods. A bridge to that Service connects to any
-one of them, so delivery must hold for each.
+One address may also lead to several replicas. For example, a Kubernetes Service may select three independent Mosquitto
+pods. A bridge to that Service connects to any one of them, so delivery must hold for each.
 """
 
 from __future__ import annotations
@@ -31,6 +29,25 @@ if TYPE_CHECKING:
 _ADVICE = "name one replica here and in the links that must meet this one there, or run a single replica"
 
 
+def link_choices(network: Network) -> dict[str, Choice]:
+    """Return the choice of each link that may not get a message or has a rival, by its id in the topology.
+
+    The routes of one bridge are one alternative, unless they name their own.
+    """
+    groups: dict[tuple[str, str], dict[str, Choice]] = defaultdict(dict)
+    for link in network.all_links():
+        if (choice := link.route.choice) is not None:
+            owner, route = network.peers.name_of(link.owner), link.route
+            named = choice._replace(alternative=choice.alternative or f"{owner}.{route.bridge or route.id}")
+            groups[link.tail, choice.group][f"{owner}.{route.id}"] = named
+    choices: dict[str, Choice] = {}
+    for members in groups.values():
+        alternatives = {choice.alternative for choice in members.values()}
+        if len(alternatives) > 1 or any(choice.optional for choice in members.values()):
+            choices.update(members)
+    return choices
+
+
 def queue_group(queue: str) -> str:
     """Return the group of the routes that take messages from a queue."""
     return f"queue {queue}"
@@ -52,25 +69,6 @@ def branch(route: Route, number: int, choice: Choice, filters: tuple[Filter, ...
         filters=filters,
         choice=choice,
     )
-
-
-def link_choices(network: Network) -> dict[str, Choice]:
-    """Return the choice of each link that may not get a message or has a rival, by its id in the topology.
-
-    The routes of one bridge are one alternative, unless they name their own.
-    """
-    groups: dict[tuple[str, str], dict[str, Choice]] = defaultdict(dict)
-    for link in network.all_links():
-        if (choice := link.route.choice) is not None:
-            owner, route = network.peers.name_of(link.owner), link.route
-            named = choice._replace(alternative=choice.alternative or f"{owner}.{route.bridge or route.id}")
-            groups[link.tail, choice.group][f"{owner}.{route.id}"] = named
-    choices: dict[str, Choice] = {}
-    for members in groups.values():
-        alternatives = {choice.alternative for choice in members.values()}
-        if len(alternatives) > 1 or any(choice.optional for choice in members.values()):
-            choices.update(members)
-    return choices
 
 
 def replicas_at(owner: BrokerView, address: Address, peers: Peers) -> list[str]:

@@ -1,21 +1,11 @@
-"""Links brokers into a network. Linking changes none of its input, so the same brokers can be linked many times.
+"""Links brokers into a network, also where they are of different products.
 
-Converts transfers into routes.
+Linking changes none of its input, so the same brokers can be linked many times.
 
 A *transfer* moves messages between brokers of different products, as a RabbitMQ shovel to an AMQP 1.0 broker does. Each
 of its ends is a client of a named destination. The product at that end answers an `AttachmentRequest` with an
 `Attachment`, which specifies the topics behind the name. A product therefore implements only protocols, and never knows
 the other product. A request without an answer becomes a gap.
-
-Adapts the MQTT bridges that end at a broker of another protocol, such as a Mosquitto bridge to RabbitMQ.
-
-Such a broker keeps the levels of an MQTT topic as the words of its own topic, and may put a prefix in front. For
-example, RabbitMQ publishes ``a/b`` with the routing key ``a.b`` to the exchange ``amq.topic``.
-
-Asks the products which topics enter the queues that ``topics`` names as subscribers.
-
-Linking calls `queue_requests` first. Each product answers with the bindings of its queue, and `inlets_of` converts the
-answers to `Inlet` records, which the delivery check reads.
 """
 
 from __future__ import annotations
@@ -66,6 +56,28 @@ SAMPLE: Final = "value"
 _DECLARE: Final = "to check the messages that it forwards, declare equivalent `links` in a topology file"
 
 
+def link(
+    brokers: Sequence[Broker],
+    resolutions: Mapping[PeerKey, Resolution],
+    names: Mapping[str, str],
+    manifest: ManifestSettings,
+    assumption: Assumption | None = None,
+) -> Network:
+    """Link brokers whose addresses are resolved. `names` holds a unique name for each broker id."""
+    by_id = {broker.id: broker for broker in brokers}
+    if assumption in ("similar-names", "worst-case"):
+        resolutions = {key: _found_if_similar(resolution, by_id) for key, resolution in resolutions.items()}
+    elif isinstance(assumption, AssumedPeers):
+        resolutions = {**resolutions, **assumption.resolutions}
+    syntax = manifest.syntax or _syntax(brokers)
+    peers = Peers(by_id, resolutions, names, manifest, syntax)
+    network = _link(peers, {}, assumption)
+    # Requirements use the names in reports, which are known only after linking.
+    wanted = [*manifest.required_queues, *(declared_queues(network) if manifest.compares_queues else ())]
+    queues = queue_requests(network.peers, wanted) if wanted else {}
+    return _link(peers, queues, assumption) if queues else network
+
+
 class AssumedPeers(NamedTuple):
     """The hypothesis that some unmatched addresses lead to these brokers."""
 
@@ -88,28 +100,6 @@ class _LinkedFamilies(NamedTuple):
     guards: dict[str, Mapping[str, object]]
     answers: dict[AttachmentRequest, Attachment | Unattached]
     checked_queues: dict[ManifestQueue, QueueNetwork | None]
-
-
-def link(
-    brokers: Sequence[Broker],
-    resolutions: Mapping[PeerKey, Resolution],
-    names: Mapping[str, str],
-    manifest: ManifestSettings,
-    assumption: Assumption | None = None,
-) -> Network:
-    """Link brokers whose addresses are resolved. `names` holds a unique name for each broker id."""
-    by_id = {broker.id: broker for broker in brokers}
-    if assumption in ("similar-names", "worst-case"):
-        resolutions = {key: _found_if_similar(resolution, by_id) for key, resolution in resolutions.items()}
-    elif isinstance(assumption, AssumedPeers):
-        resolutions = {**resolutions, **assumption.resolutions}
-    syntax = manifest.syntax or _syntax(brokers)
-    peers = Peers(by_id, resolutions, names, manifest, syntax)
-    network = _link(peers, {}, assumption)
-    # Requirements use the names in reports, which are known only after linking.
-    wanted = [*manifest.required_queues, *(declared_queues(network) if manifest.compares_queues else ())]
-    queues = queue_requests(network.peers, wanted) if wanted else {}
-    return _link(peers, queues, assumption) if queues else network
 
 
 def _link(peers: Peers, queues: Mapping[tuple[str, str], AttachmentRequest], assumption: Assumption | None) -> Network:
@@ -412,7 +402,11 @@ def _attached(end: End, attachment: Attachment) -> End:
 
 
 def adapt_bridges(peers: Peers) -> Peers:
-    """Return `peers` with the adapted bridges, both in their brokers and in `Peers.mqtt_bridges`."""
+    """Return `peers` with the adapted bridges, both in their brokers and in `Peers.mqtt_bridges`.
+
+    A broker of another protocol keeps the levels of an MQTT topic as the words of its own topic, and may put a prefix
+    in front. For example, RabbitMQ publishes ``a/b`` with the routing key ``a.b`` to the exchange ``amq.topic``.
+    """
     bridges: list[MqttBridge] = []
     brokers = {**peers.brokers}
     is_mixed = len({broker.family.name for broker in brokers.values()}) > 1
@@ -489,7 +483,11 @@ def declared_queues(network: Network) -> Iterator[tuple[str, str]]:
 
 
 def queue_requests(peers: Peers, wanted: Iterable[tuple[str, str]]) -> dict[tuple[str, str], AttachmentRequest]:
-    """Return a request for each `wanted` queue, by broker name and queue name. `peers` must have its final names."""
+    """Return a request for each `wanted` queue, by broker name and queue name. `peers` must have its final names.
+
+    Each product answers with the bindings of its queue. `inlets_of` converts the answers to `Inlet` records, which the
+    delivery check reads.
+    """
     nodes = {
         peers.name(broker.id, node.key): (broker.id, node)
         for broker in reversed([*peers.brokers.values()])

@@ -1,9 +1,4 @@
-"""Divides the MQTT filters of a bridge into layers that have no overlaps inside them.
-
-A broker that sends a copy for each matching filter behaves as if each layer were a bridge of its own. The readers and
-the designs both use this.
-
-The topic algebra of the products: matches, intersects and compares patterns.
+"""The topic algebra of the products: matches, intersects and compares patterns.
 
 A pattern is a tuple of words, as in AMQP. ``*`` matches one word and ``#`` matches any number of words. Callers use
 `quoted` to escape a literal word that looks like a wildcard. `FilterSyntax` compares the text of MQTT and NATS filters
@@ -100,7 +95,11 @@ def may_overlap(patterns: Iterable[str]) -> bool:
 
 
 def layers_of(groups: Iterable[list[Entry]], pattern_of: Callable[[Entry], str]) -> list[list[Entry]]:
-    """Put each group of filters into the first layer that it does not overlap."""
+    """Put each group of filters into the first layer that it does not overlap.
+
+    A broker that sends a copy for each matching filter behaves as if each layer were a bridge of its own. The readers
+    and the designs both use this.
+    """
     layers: list[list[Entry]] = []
     for group in groups:
         for layer in layers:

@@ -1,6 +1,6 @@
-"""Who may log in to a broker, and what a connection logs in with.
+"""Describes who may log in to a broker, how the broker stores their passwords, and what a connection logs in with.
 
-The forms in which brokers store passwords. No record shows its secret when it is printed.
+No record of a password shows its secret when it is printed.
 """
 
 from __future__ import annotations

@@ -1,10 +1,10 @@
-"""Finds the filters, topics and prefixes that the brokers of their syntax refuse.
+"""Finds the filters, topics and prefixes that a product refuses, or that are written for another product.
 
 MQTT allows ``+`` and ``#`` only as a whole level of a filter, and never in a topic. NATS allows ``>`` only as the last
 token, and no white space or empty token. A Kafka topic has only letters, digits, ``.``, ``_`` and ``-``. AMQP and JMS
 read a wildcard in any other place as text.
 
-Finds and rewrites a filter that is written for another product, such as ``plant/#`` for NATS or ``.*`` for Kafka.
+``plant/#`` for NATS and ``.*`` for Kafka are written for another product. `fitting_forms` rewrites such a filter.
 """
 
 from __future__ import annotations

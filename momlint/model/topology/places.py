@@ -1,10 +1,7 @@
-"""Builds source locations for the entries of a topology file that are read without resolving it.
+"""Builds the source locations of entries that are read without resolving the topology.
 
-Builds source locations for entries of the `sites`, `delivery` and `clients` sections.
-
-Builds source locations for entries of the `pubsub` section.
-
-Builds source locations for entries of the `simulation` section.
+Most are in the sections that a protocol checker reads itself: ``sites``, ``delivery``, ``clients``, ``pubsub`` and
+``simulation``.
 """
 
 from __future__ import annotations

@@ -1,19 +1,7 @@
-"""Defines the records of a resolved topology, which all analyses read.
+"""Defines `Topology` and the other records of a resolved topology, which all analyses read.
 
 Brokers and links are referred to by their index in ``brokers`` and ``links``. Entries from included files follow in
 reading order. Each record carries the `Place` where it was declared.
-
-Defines the record of an item of ``subscriptions`` or ``publications``.
-
-Records how the entries of a bridged topology share their publishers (see `resolution.overlaps`).
-
-Defines the record that ``momlint plan`` leaves in a topology.
-
-Defines the message that a requirement states.
-
-Defines the resolved loop prevention of a bridged topology.
-
-Defines the resolved entries of ``routing.tables`` and ``failures.recovery``.
 """
 
 from __future__ import annotations

@@ -1,10 +1,10 @@
-"""Says which written entry made each broker and link, and with which values of its variables.
+"""Finds the written entry that made each broker, link and topic, with the values of its variables and its YAML node.
 
     "shop-{r}-{n}": {for_each: {r: [eu, us], n: 1..2}}
 
 is one entry with the variables ``r`` and ``n``, and four members.
 
-Finds the YAML node of each entry that the user wrote, for the code that edits or quotes it.
+`written_nodes` serves the code that edits or quotes an entry.
 """
 
 from __future__ import annotations

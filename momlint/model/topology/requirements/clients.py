@@ -1,6 +1,7 @@
-"""Finds the hops that a ``{client: NAME}`` in ``topics`` refers to.
+"""Finds the hops that a client in ``topics`` refers to.
 
-Reads the plain name of a client in ``publishers``, ``subscribers`` or ``never`` as ``{client: NAME}``.
+``publishers``, ``subscribers`` and ``never`` name a client as ``{client: NAME}``. `with_client_items` reads the plain
+name of a client in the same way.
 """
 
 from __future__ import annotations

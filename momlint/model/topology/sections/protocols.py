@@ -1,8 +1,8 @@
-"""Defines the pydantic models for the `sites`, `delivery` and `clients` sections.
+"""Defines the sections that describe protocols as pydantic models.
 
-Defines the pydantic models for the `pubsub` section: client state machines and their safety properties.
-
-Defines the pydantic models for the `simulation` section, which configures packet-level simulation.
+- ``sites``, ``delivery`` and ``clients`` describe event ordering.
+- ``pubsub`` has client state machines and their safety properties.
+- ``simulation`` configures packet-level simulation.
 """
 
 # pydantic reads annotations at run time; `from __future__ import annotations` would add an `eval` pass.

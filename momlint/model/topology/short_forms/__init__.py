@@ -11,14 +11,13 @@
 `shapes` converts the first three before a document is validated. The others wait until all includes are read, because
 their names may be in several files:
 
-1. `row_tables` opens each table, `row_columns` finds its columns, and `row_values` checks the cells.
-   `row_doubts` warns of the rows that are not data.
+1. `row_tables` opens each table, and warns of the rows that are not data. `row_values` finds its columns and checks
+   the cells.
 2. `broker_ranges` declares the brokers.
-3. `selecting` expands the selectors. `variables`, `row_selectors` and `exceptions` report one that may not mean what
-   its author thinks, and `link_overrides` applies the exceptions to a pattern's links. `products` adds the keys that
-   ``routing.product`` supplies. `row_references` reports a column that names no brokers, and `row_misses` the cells
-   that a selector misses.
-4. `neighbours` and `topics` convert the lists of the brokers.
+3. `selecting` expands the selectors, with `link_selectors` and `topic_selectors`. `variables`, `row_selectors` and
+   `exceptions` report one that may not mean what its author thinks. `products` adds the keys that ``routing.product``
+   supplies. `unknown_cells` reports a column that names no brokers, and `cell_typos` the cells that a selector misses.
+4. `broker_lists` converts the lists of the brokers.
 
 The manual leaves out these rare cases:
 
