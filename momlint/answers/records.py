@@ -29,7 +29,7 @@ from typing import TYPE_CHECKING, Final, Literal, NamedTuple, Protocol, TypeAlia
 
 from momlint.base.components import strong_components
 from momlint.findings.change_records import Overrun
-from momlint.model.facts.grants import first_broken
+from momlint.model.facts.clients import first_broken
 from momlint.model.failures import Failure, Move, Scenario, Uplink
 
 if TYPE_CHECKING:

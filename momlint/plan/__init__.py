@@ -6,5 +6,5 @@ Start with `design`. Each product has a package, whose docstring works through a
 - `momlint.tools.compose` prints all of it as the brokers' files.
 - `momlint.deployments.designs` learns from it what to expect in a deployment.
 
-`momlint.model.facts.product_settings` has the names and defaults of the settings.
+`momlint.model.facts.settings` has the names and defaults of the settings.
 """

@@ -10,7 +10,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
 from momlint.findings.settings import Setting, SettingScope
-from momlint.model.facts.queue_limits import LIMIT_KEYS, QUEUE_RULES, Amount, LimitKey
+from momlint.model.facts.backlogs import LIMIT_KEYS, QUEUE_RULES, Amount, LimitKey
 from momlint.prove.bridged.durability.backlogs import SubscriberBacklog
 from momlint.prove.bridged.durability.queues import Overflows, Queues, Room
 

@@ -45,7 +45,7 @@ from momlint.findings import Place
 from momlint.findings.settings import Setting, SettingScope
 from momlint.model.bridged.network import BridgedNetwork, net_of
 from momlint.model.bridged.topic_class import BrokerTopic, Rewritten
-from momlint.model.facts import product_settings as facts
+from momlint.model.facts import settings as facts
 from momlint.model.facts.forwarding import FORWARDING, FORWARDING_KEYS, forwarding_of
 from momlint.model.facts.settings import ProductSetting
 from momlint.model.network.addresses import read_address

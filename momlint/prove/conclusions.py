@@ -25,7 +25,7 @@ from momlint.model.topology.resolved import Topic, Topology
 
 if TYPE_CHECKING:
     from momlint.findings.routes import DetailedRoutes
-    from momlint.model.facts.queue_limits import Amount
+    from momlint.model.facts.backlogs import Amount
 
 
 #: The sections in which a dropped entry can change the result for any requirement.

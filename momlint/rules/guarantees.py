@@ -25,8 +25,8 @@ from momlint.findings.guarantees import (
 )
 from momlint.findings.verdict import MAX_EXEMPTIONS, ClientRole, Limit, Property
 from momlint.model.facts.amounts import seconds_of
+from momlint.model.facts.backlogs import QUEUE_RULES
 from momlint.model.facts.designed_stores import stored_subject
-from momlint.model.facts.queue_limits import QUEUE_RULES
 from momlint.model.topology.covering import as_expression, is_filter
 from momlint.model.topology.service_levels import default_tolerate
 from momlint.model.topology.takeover import ROLES, Role, targets_of

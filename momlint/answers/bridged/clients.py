@@ -22,8 +22,7 @@ from momlint.model.bridged.clients import ClientNames
 from momlint.model.bridged.filters import Language, exactly
 from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.topic_sets import Constrained, TopicSets, whole
-from momlint.model.facts.clients import ClientCondition, ClientHop, Filters
-from momlint.model.facts.grants import first_broken, only_queues
+from momlint.model.facts.clients import ClientCondition, ClientHop, Filters, first_broken, only_queues
 from momlint.model.failures import Scenario
 from momlint.model.topology import Topology
 from momlint.model.topology.resolved import Topic

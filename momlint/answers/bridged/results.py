@@ -50,6 +50,7 @@ from momlint.model.bridged.scenarios import Scenario
 from momlint.model.bridged.topic_class import Rewritten
 from momlint.model.bridged.topic_sets import Constrained, Constraint, TopicSets, whole
 from momlint.model.facts.clients import (
+    VERBS,
     ClientCondition,
     ClientGrant,
     ClientHop,
@@ -57,9 +58,14 @@ from momlint.model.facts.clients import (
     Direction,
     Filters,
     NameKind,
+    best_grant,
+    grant_fit,
+    obstacles,
+    only_queues,
+    right_of,
+    user_phrase,
 )
 from momlint.model.facts.designed_stores import CLUSTERING, EntryStore
-from momlint.model.facts.grants import VERBS, best_grant, grant_fit, obstacles, only_queues, right_of, user_phrase
 from momlint.model.facts.inlets import Inlet
 from momlint.model.facts.stores import Location
 from momlint.model.failures import overruns_of

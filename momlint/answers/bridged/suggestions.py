@@ -30,10 +30,8 @@ from momlint.model.bridged.requirements import Requirement, Subscriber, requirem
 from momlint.model.bridged.scenarios import Scenario
 from momlint.model.bridged.topic_class import Rewritten
 from momlint.model.bridged.topic_sets import Constrained, TopicSets, whole
-from momlint.model.facts.clients import ClientHop, ClientName, Direction
-from momlint.model.facts.grants import obstacles
-from momlint.model.facts.special_topics import DEFAULT_EXCHANGE
-from momlint.model.facts.syntaxes import SYNTAXES, Syntax, has_wildcards, misplaced_wildcard, regex_in
+from momlint.model.facts.clients import ClientHop, ClientName, Direction, obstacles
+from momlint.model.facts.syntaxes import DEFAULT_EXCHANGE, SYNTAXES, Syntax, has_wildcards, misplaced_wildcard, regex_in
 from momlint.model.network.protocols import translated
 from momlint.model.topology.resolved import Topic, Topology
 from momlint.prove.bridged.choices.addresses import TrafficEnds, Ways

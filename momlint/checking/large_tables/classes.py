@@ -33,8 +33,7 @@ from momlint.base.table_limit import Dependent
 from momlint.checking.large_tables.rows import Stems, Units
 from momlint.model.bridged.filters import Language
 from momlint.model.facts.forwarding import LINK_KINDS
-from momlint.model.facts.special_topics import HEARTBEATS, alias_levels
-from momlint.model.facts.syntaxes import Syntax, has_wildcards
+from momlint.model.facts.syntaxes import HEARTBEATS, Syntax, alias_levels, has_wildcards
 from momlint.model.topology.table_layout import WrittenTopic, written_topics
 from momlint.rules.bridged.deliveries.doubtful_requirements import Speller, resembling
 from momlint.source.doubtful_rows import is_error_value

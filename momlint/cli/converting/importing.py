@@ -21,7 +21,7 @@ from momlint.cli.console import complain, read_stdin, refuse_input, write
 from momlint.findings.masking import mask_problem
 from momlint.findings.masking.lengths import before_masks
 from momlint.findings.masking.understood import excerpt_lines, texts_of
-from momlint.model.facts.durability import worst
+from momlint.model.facts.backlogs import worst
 from momlint.model.facts.forwarding import FORWARDING, LINK_KINDS, LINK_READERS, KindName
 from momlint.model.network.designed_links import DesignedLink
 from momlint.model.network.export import KindLines, Quote, link_lines, source_line, written_keys

@@ -24,8 +24,7 @@ from momlint.cli.console import complain
 from momlint.cli.drafting.drafts import DraftChecker, Requirements
 from momlint.cli.drafting.entries import DraftedTopic, EntryClient, without_repeats
 from momlint.findings.verdict import Standing
-from momlint.model.facts.clients import ClientHop, ClientName
-from momlint.model.facts.grants import obstacles
+from momlint.model.facts.clients import ClientHop, ClientName, obstacles
 from momlint.model.topology import Topology
 
 _HAS_FAULT = "A fault stops it; `momlint check` shows which."

@@ -20,8 +20,8 @@ from momlint.cli.drafting.drafts import DraftChecker, Requirements
 from momlint.cli.drafting.entries import DraftedTopic, labelled
 from momlint.findings import Finding
 from momlint.findings.verdict import Property
-from momlint.model.facts.special_topics import DEFAULT_EXCHANGE
 from momlint.model.facts.stores import Cluster, Store
+from momlint.model.facts.syntaxes import DEFAULT_EXCHANGE
 from momlint.model.topology import Topology
 from momlint.model.topology.resolved import QueueSubscriber
 from momlint.prove.stores.outages import after_restart, survived_failures

@@ -19,7 +19,7 @@ from momlint.checking.broken_links import configured_network
 from momlint.cli.drafting.drafts import DraftChecker, DraftedQueue, Requirements
 from momlint.cli.drafting.entries import DraftedTopic
 from momlint.cli.drafting.failures import store_keys
-from momlint.model.facts.special_topics import DEFAULT_EXCHANGE
+from momlint.model.facts.syntaxes import DEFAULT_EXCHANGE
 from momlint.model.network.model import NodeId
 from momlint.model.network.network import Network
 from momlint.model.network.queues import QueueNetwork, QueueRoutes

@@ -26,8 +26,7 @@ from momlint.cli.queries.check_results import (
 )
 from momlint.cli.queries.query import FlowQuery
 from momlint.findings.verdict import Condition, Standing
-from momlint.model.facts.clients import ClientCondition, ClientHop, ClientName
-from momlint.model.facts.grants import first_broken, obstacles
+from momlint.model.facts.clients import ClientCondition, ClientHop, ClientName, first_broken, obstacles
 from momlint.report.review import topics_phrase
 from momlint.tools.flow.clients import checked_conditions
 from momlint.tools.flow.topology import SourceLine

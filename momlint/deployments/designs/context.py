@@ -24,7 +24,7 @@ from momlint.readers.interface import link_design
 from momlint.source.gaps import Effect, Gap, is_bounded
 
 if TYPE_CHECKING:
-    from momlint.model.facts.durability import LinkDurability
+    from momlint.model.facts.backlogs import LinkDurability
     from momlint.model.facts.stores import Cluster, Location, Store
     from momlint.model.network import broker as configured
     from momlint.model.network import network

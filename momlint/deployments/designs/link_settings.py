@@ -13,9 +13,17 @@ from momlint.findings import Place
 from momlint.model.bridged.network import net_of
 from momlint.model.bridged.requirements import requirements_of
 from momlint.model.facts.amounts import duration_text
-from momlint.model.facts.durability import UNSTATED, Durability, of_filter
+from momlint.model.facts.backlogs import (
+    LIMIT_KEYS,
+    UNSTATED,
+    Backlog,
+    ConfiguredLimit,
+    Durability,
+    LimitKey,
+    QueueLimits,
+    of_filter,
+)
 from momlint.model.facts.forwarding import LINK_KINDS, forwarding_of
-from momlint.model.facts.queue_limits import LIMIT_KEYS, Backlog, ConfiguredLimit, LimitKey, QueueLimits
 from momlint.model.facts.stores import Cluster, Store
 from momlint.model.topology.covering import covers, overlap
 from momlint.model.topology.design import filters_of

@@ -23,10 +23,9 @@ from momlint.base.search import reachable
 from momlint.deployments.designs.context import DIFFERS, Difference, Sides, store_difference
 from momlint.deployments.designs.link_settings import lower_limit
 from momlint.findings import Draft, Place, RelatedDraft
-from momlint.model.facts.nats_names import token_of
-from momlint.model.facts.queue_limits import LIMIT_KEYS, QUEUE_RULES, Backlog, LimitKey
+from momlint.model.facts.backlogs import LIMIT_KEYS, QUEUE_RULES, Backlog, LimitKey
 from momlint.model.facts.stores import Cluster, Location, Store, replica_count
-from momlint.model.facts.streams import CopiedStream, StreamFacts
+from momlint.model.facts.streams import CopiedStream, StreamFacts, token_of
 from momlint.model.topology.covering import TopicIndex, covers, overlap
 from momlint.model.topology.nats_paths import Hop, forwards_all, forwards_some
 from momlint.model.topology.resolved import Link

@@ -29,7 +29,7 @@ from momlint.deployments.plans.comparison import (
     StoreName,
 )
 from momlint.findings import Place
-from momlint.model.facts.queue_limits import LIMIT_KEYS, QUEUE_RULES
+from momlint.model.facts.backlogs import LIMIT_KEYS, QUEUE_RULES
 from momlint.model.topology.exchanges import Exchanges
 from momlint.model.written_files import RecordedPlan, Values, is_retired
 from momlint.plan.design import Design

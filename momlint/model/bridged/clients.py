@@ -32,10 +32,9 @@ from momlint.model.bridged.link_filters import ArcFilter, PrefixIndex, overlap, 
 from momlint.model.bridged.network import Arc, BridgedNetwork, BrokerGuard
 from momlint.model.bridged.requirements import Requirement
 from momlint.model.bridged.topic_sets import Constrained, Constraint, TopicSets, beginning, whole
+from momlint.model.facts.backlogs import KEPT, Durability
 from momlint.model.facts.choices import Choice
-from momlint.model.facts.clients import ClientCondition, ClientHop, ClientName, Filters, NameKind
-from momlint.model.facts.durability import KEPT, Durability
-from momlint.model.facts.grants import obstacles
+from momlint.model.facts.clients import ClientCondition, ClientHop, ClientName, Filters, NameKind, obstacles
 from momlint.model.facts.stores import Location
 from momlint.model.facts.syntaxes import has_wildcards
 from momlint.model.topology.resolved import Broker, Link, Topic

@@ -15,7 +15,7 @@ from typing import Any, NamedTuple, TypeVar
 from momlint.findings import Place
 from momlint.model.bridged.filters import Language, Pattern, Tokens, ends_within, new_name
 from momlint.model.bridged.topic_sets import TopicSets, subtree, whole
-from momlint.model.facts.wiring import Variant
+from momlint.model.facts.links import Variant
 from momlint.model.topology.resolved import Link, LinkFilter, Topology
 
 T = TypeVar("T")

@@ -43,9 +43,8 @@ from momlint.model.bridged.subscriptions import (
     needs_of,
 )
 from momlint.model.facts.choices import Choice
-from momlint.model.facts.selectors import LinkSelector
+from momlint.model.facts.links import LinkSelector, Wiring
 from momlint.model.facts.stores import Store
-from momlint.model.facts.wiring import Wiring
 from momlint.model.topology.membership import ClusterMembership
 from momlint.model.topology.resolved import Broker, Guard, Link, Topic, Topology
 from momlint.model.topology.tolerated import Tolerate

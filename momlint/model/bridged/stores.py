@@ -20,9 +20,9 @@ from momlint.model.bridged.network import Arc, BridgedNetwork
 from momlint.model.bridged.requirements import MirroredNames, Requirement
 from momlint.model.bridged.topic_sets import Constrained, Constraint, TopicSets, beginning, whole
 from momlint.model.facts.designed_stores import CLUSTERING, WITHOUT_ENTRY, EntryStore, store_at, stored_subject
-from momlint.model.facts.designed_streams import StoredSubject
-from momlint.model.facts.special_topics import DEFAULT_EXCHANGE
 from momlint.model.facts.stores import Cluster, Store, StoreSetting
+from momlint.model.facts.streams import StoredSubject
+from momlint.model.facts.syntaxes import DEFAULT_EXCHANGE
 from momlint.model.topology.covering import TopicIndex, covers, is_filter, overlap
 from momlint.model.topology.nats_paths import forwards_all
 from momlint.model.topology.resolved import QueueSubscriber, Topic, Topology

@@ -20,7 +20,7 @@ from momlint.model.bridged.network import Arc, BridgedNetwork
 from momlint.model.bridged.requirements import Requirement
 from momlint.model.bridged.scenarios import Scenario
 from momlint.model.facts.designed_stores import EntryStore, stored_subject
-from momlint.model.facts.designed_streams import Origin, StoredSubject
+from momlint.model.facts.streams import Origin, StoredSubject
 from momlint.model.topology.membership import declared_members
 from momlint.model.topology.nats_paths import Hop, NatsPaths, hop_of, samples_of
 from momlint.model.topology.takeover import ROLES

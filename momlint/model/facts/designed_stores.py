@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Final, NamedTuple
 
-from momlint.model.facts.designed_streams import StoredSubject
 from momlint.model.facts.stores import Cluster, ClusterMember, Location, Racks, Store, StoreSetting, majority
+from momlint.model.facts.streams import StoredSubject
 
 
 class Clustering(NamedTuple):
@@ -30,7 +30,7 @@ class Clustering(NamedTuple):
     writes_to_all: bool = False
     #: Whether the links from one cluster to another copy nothing once any topic that they write has stopped.
     shares_flows: bool = False
-    #: Whether one cluster stores a topic for all that gateways join (see `momlint.model.facts.designed_streams`).
+    #: Whether one cluster stores a topic for all that gateways join (see `momlint.model.facts.streams`).
     has_origins: bool = False
     #: Whether the clients of a design's cluster may use any of its servers, which are separate brokers in a deployment.
     has_interchangeable_servers: bool = False

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import Final, Literal, NamedTuple, TypeAlias
 
-from momlint.model.facts.special_topics import DEFAULT_EXCHANGE
+from momlint.model.facts.syntaxes import DEFAULT_EXCHANGE
 
 ProductName: TypeAlias = Literal["kafka", "mosquitto", "nats", "qpid", "rabbitmq", "zenoh"]
 #: Whether a broker without transit uses its best uplink for each message, or stays with any one that works.

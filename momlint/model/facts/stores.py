@@ -10,8 +10,7 @@ from typing import Literal, NamedTuple, TypeAlias
 
 from momlint.base.phrasing import counted, reworded
 from momlint.findings import Span
-from momlint.model.facts.durability import KEPT, Durability
-from momlint.model.facts.queue_limits import ConfiguredLimit, QueueLimits
+from momlint.model.facts.backlogs import KEPT, ConfiguredLimit, Durability, QueueLimits
 from momlint.model.facts.streams import Consumer, StreamFacts
 
 #: A file and a span in it.

@@ -2,15 +2,33 @@
 
 The NATS reader gives these records to its stores. A *node* is the name of a stream, a consumer or a server's account as
 a broker of the topology.
+
+Describes where the JetStream streams of a design listen.
+
+An *origin* is a stream that listens to a subject. A supercluster has at most one for each subject, and the servers
+refuse a second. A *source* is a stream that copies another over a ``durable`` link, and listens to no subject.
+
+Makes the names of streams, JetStream domains and users from the names in a design.
+
+These names become tokens of subjects and names of files, so they have only letters, digits, ``_`` and ``-``.
 """
 
 from __future__ import annotations
 
-from typing import NamedTuple, TypeAlias
+import re
+from collections.abc import Iterable
+from dataclasses import dataclass
+from typing import Final, NamedTuple, TypeAlias
 
 from momlint.findings import Span
 
 _Location: TypeAlias = tuple[str, Span]
+
+#: The servers refuse a replicated stream whose subject overlaps one of these.
+API_SUBJECTS: Final = ("$JS.>", "$JSC.>", "$NRG.>", "$SYS.>")
+
+#: A stream's name has up to three parts, and must fit into a file name of 255 bytes.
+_LONGEST_PART: Final = 60
 
 
 class CopiedStream(NamedTuple):
@@ -84,3 +102,52 @@ class Consumer(NamedTuple):
     streams: tuple[tuple[str, str], ...]
     #: Whether all of these lie in their own cluster, and copy no stream.
     reads_own_origins: bool = False
+
+
+class Origin(NamedTuple):
+    """The origin in one supercluster. It may lie at any one of `brokers`, and a proof must hold for each."""
+
+    brokers: tuple[str, ...]
+    #: The key of the entry of ``topics`` that states its ``replicas``.
+    entry: str
+    #: The key of the entry whose ``placement`` decides its cluster, if there is one.
+    placed_by: str = ""
+
+
+@dataclass(frozen=True, eq=False)
+class StoredSubject:
+    """A subject with its origins. All entries whose subjects overlap share one record."""
+
+    subject: str
+    origins: tuple[Origin, ...]
+
+
+def covering_subject(first: str, second: str) -> str:
+    """Return the narrowest subject that contains two overlapping ones, such as ``q.*.*`` for ``q.*.eu``, ``q.a.*``."""
+    tokens: list[str] = []
+    for token, other in zip(first.split("."), second.split("."), strict=False):
+        if ">" in (token, other):
+            return ".".join([*tokens, ">"])
+        tokens.append(token if token == other else "*")
+    return ".".join(tokens)
+
+
+def token_of(name: str) -> str:
+    """Return a name without the characters that NATS refuses, such as ``depot_leeds`` for ``depot.leeds``."""
+    return re.sub(r"[^A-Za-z0-9-]+", "_", name).strip("_-")[:_LONGEST_PART] or "unnamed"
+
+
+class UniqueNames:
+    """Gives out names that differ in more than their case, from each other and from the `reserved` ones."""
+
+    def __init__(self, reserved: Iterable[str] = ()) -> None:
+        self._taken = {name.lower() for name in reserved}
+
+    def take(self, wanted: str) -> str:
+        """Return a name, with a number after it if it was taken before."""
+        name, number = wanted, 1
+        while name.lower() in self._taken:
+            number += 1
+            name = f"{wanted}_{number}"
+        self._taken.add(name.lower())
+        return name

@@ -1,4 +1,9 @@
-"""States the facts about each topic syntax, and about the brokers whose topics have it."""
+"""States the facts about each topic syntax, and about the brokers whose topics have it.
+
+States the names of topics that a product treats specially, whatever the filters of its links say.
+
+The checks apply these facts, and `momlint.lint.classes` reads them to keep such a topic out of the class of others.
+"""
 
 from __future__ import annotations
 
@@ -8,6 +13,13 @@ from typing import Final, Literal, NamedTuple, TypeAlias, get_args
 Syntax: TypeAlias = Literal["mqtt", "amqp", "nats", "jms", "kafka"]
 #: The syntax of the keys of ``topics``. Only a product selects ``zenoh``, which extends ``mqtt`` in a routed topology.
 KeySyntax: TypeAlias = Syntax | Literal["zenoh"]
+#: The values of ``routing.syntax``.
+WRITTEN_SYNTAXES: Final[tuple[Syntax, ...]] = get_args(Syntax)
+
+#: MirrorMaker copies a topic with this last level past its lists, and renames it even under the identity policy.
+HEARTBEATS: Final = "heartbeats"
+#: The beginning of the topics in RabbitMQ's default exchange. Every queue is bound to it, and no link federates it.
+DEFAULT_EXCHANGE: Final = "amq.default."
 
 
 class TopicSyntax(NamedTuple):
@@ -137,8 +149,6 @@ SYNTAXES: Final[Mapping[KeySyntax, TopicSyntax]] = {
     ),
     "zenoh": _MQTT._replace(title="Zenoh", has_key_expressions=True),
 }
-#: The values of ``routing.syntax``.
-WRITTEN_SYNTAXES: Final[tuple[Syntax, ...]] = get_args(Syntax)
 
 
 def has_wildcards(text: str, syntax: KeySyntax) -> bool:
@@ -161,3 +171,13 @@ def misplaced_wildcard(text: str, syntax: KeySyntax) -> str | None:
     """Return the multi-level wildcard of an MQTT or NATS filter if it appears before the last level."""
     facts = SYNTAXES[syntax]
     return facts.rest if facts.inner_rest == "invalid" and facts.rest in facts.split(text)[:-1] else None
+
+
+def is_heartbeat(topic: str, separator: str) -> bool:
+    """Return whether MirrorMaker takes a topic for its heartbeats."""
+    return topic.rpartition(separator)[2] == HEARTBEATS
+
+
+def alias_levels(topic: str, separator: str) -> list[str]:
+    """Return the levels that MirrorMaker takes for aliases. It skips a topic that has the alias of its target."""
+    return topic.split(separator)[:-1]

@@ -17,9 +17,9 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from momlint.base.loading import load
-from momlint.model.facts.client_options import ClientOption
 from momlint.model.facts.clients import ClientGrant, ClientProtocol, Direction, Filters, NameKind
 from momlint.model.facts.inlets import Inlet
+from momlint.model.facts.settings import ClientOption
 from momlint.model.facts.stores import Location
 from momlint.model.network.addresses import Address
 from momlint.model.network.broker import Broker

@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from momlint.base.phrasing import phrase
-from momlint.model.facts.durability import KEPT, Durability, LinkDurability, worst
+from momlint.model.facts.backlogs import KEPT, Durability, LinkDurability, worst
 from momlint.source.placeholders import unknown_names
 
 if TYPE_CHECKING:

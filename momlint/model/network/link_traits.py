@@ -9,7 +9,7 @@ import re
 from functools import lru_cache
 from typing import Final
 
-from momlint.model.facts.link_traits import TLS, LinkTraits, standby
+from momlint.model.facts.links import TLS, LinkTraits, standby
 from momlint.model.network.broker import Broker
 from momlint.model.network.locations import At
 from momlint.model.network.model import Route

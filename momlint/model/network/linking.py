@@ -18,8 +18,8 @@ from typing import Final, Literal, NamedTuple, TypeAlias
 from momlint.base.globs import matching_names
 from momlint.base.loading import load
 from momlint.base.phrasing import phrase
+from momlint.model.facts.backlogs import worst
 from momlint.model.facts.choices import Choice
-from momlint.model.facts.durability import worst
 from momlint.model.facts.inlets import Inlet
 from momlint.model.facts.syntaxes import SYNTAXES, Syntax
 from momlint.model.network.broker import Broker

@@ -12,14 +12,13 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from momlint.base.loading import load
 from momlint.findings import Problem
+from momlint.model.facts.backlogs import LinkDurability
 from momlint.model.facts.choices import AddressChoice, Choice
 from momlint.model.facts.clients import ClientHop
-from momlint.model.facts.durability import LinkDurability
 from momlint.model.facts.forwarding import FORWARDING
 from momlint.model.facts.inlets import Inlet
-from momlint.model.facts.selectors import LinkSelector
+from momlint.model.facts.links import UNWIRED, LinkSelector, Wiring
 from momlint.model.facts.stores import Cluster
-from momlint.model.facts.wiring import UNWIRED, Wiring
 from momlint.model.network.broker import Broker
 from momlint.model.network.choices import link_choices
 from momlint.model.network.ignore_comments import suppressions_of
@@ -35,7 +34,7 @@ from momlint.source.yaml_nodes import GeneratedMapping
 
 if TYPE_CHECKING:
     from momlint.model.facts.distribution import LocatedDistribution
-    from momlint.model.facts.link_traits import LinkTraits
+    from momlint.model.facts.links import LinkTraits
     from momlint.model.network.content import ContentNetwork
 
 

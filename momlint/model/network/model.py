@@ -9,12 +9,11 @@ from typing import Final, Literal, NamedTuple, TypeAlias
 from momlint.base.phrasing import phrase
 from momlint.findings import Span
 from momlint.findings.verdict import Condition, Omission, Standing
+from momlint.model.facts.backlogs import KEPT, UNSTATED, Durability
 from momlint.model.facts.choices import Choice, ChoiceCause
-from momlint.model.facts.durability import KEPT, UNSTATED, Durability
 from momlint.model.facts.forwarding import KindName
-from momlint.model.facts.selectors import LinkSelector
+from momlint.model.facts.links import UNWIRED, Dialling, LinkSelector, Wiring
 from momlint.model.facts.syntaxes import Syntax
-from momlint.model.facts.wiring import UNWIRED, Dialling, Wiring
 from momlint.model.network.addresses import Address
 from momlint.model.network.hop_facts import Feature, SizeLimit
 from momlint.model.network.locations import At
@@ -288,7 +287,7 @@ class Route(NamedTuple):
     #: The clause that names the assumed version, if the loop prevention depends on it.
     assumption: str = ""
 
-    # Facts for fixes; see `momlint.model.facts.link_traits`.
+    # Facts for fixes; see `momlint.model.facts.links`.
     #: The name that the routes of one bridge share. The default is `id`.
     bridge: str = ""
     #: Locates the whole bridge, if `at` locates only one direction.

@@ -7,8 +7,8 @@ from dataclasses import dataclass, field
 from typing import Literal, NamedTuple, TypeAlias
 
 from momlint.base.globs import matching_names
+from momlint.model.facts.backlogs import UNSTATED, Durability
 from momlint.model.facts.choices import Choice
-from momlint.model.facts.durability import UNSTATED, Durability
 from momlint.model.facts.stores import Coordinator, Location
 from momlint.model.facts.streams import StreamSubscriber
 from momlint.model.facts.syntaxes import Syntax

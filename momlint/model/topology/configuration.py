@@ -8,15 +8,13 @@ from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 if TYPE_CHECKING:
     from momlint.findings import Problem, Span
+    from momlint.model.facts.backlogs import LinkDurability
     from momlint.model.facts.choices import AddressChoice, Choice
     from momlint.model.facts.clients import ClientHop
     from momlint.model.facts.distribution import LocatedDistribution
-    from momlint.model.facts.durability import LinkDurability
     from momlint.model.facts.inlets import Inlet
-    from momlint.model.facts.link_traits import LinkTraits
-    from momlint.model.facts.selectors import LinkSelector
+    from momlint.model.facts.links import LinkSelector, LinkTraits, Wiring
     from momlint.model.facts.stores import Cluster
-    from momlint.model.facts.wiring import Wiring
     from momlint.model.network.content import ContentNetwork
     from momlint.model.network.designed_links import DesignedLink
     from momlint.model.network.lowering import Lowered

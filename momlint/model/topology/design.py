@@ -15,7 +15,7 @@ from momlint.model.facts.syntaxes import SYNTAXES, Syntax
 from momlint.model.topology.resolved import Guard, Link, LinkFilter
 
 if TYPE_CHECKING:
-    from momlint.model.facts.durability import Durability, LinkDurability
+    from momlint.model.facts.backlogs import Durability, LinkDurability
     from momlint.model.facts.stores import Cluster
     from momlint.model.topology.model import BrokerEntry
 

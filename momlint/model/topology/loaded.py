@@ -26,7 +26,7 @@ from momlint.model.topology.validation.validate import ValidatedDocument
 from momlint.source import Document, ScalarNode, Source, inside
 
 if TYPE_CHECKING:
-    from momlint.model.facts.durability import LinkDurability
+    from momlint.model.facts.backlogs import LinkDurability
     from momlint.model.network.content import ContentNetwork
     from momlint.model.topology.design import Design
     from momlint.model.topology.sections.links import BrokerEntry, LinkEntry

@@ -17,18 +17,17 @@ from momlint.model.facts.clients import ClientHop
 from momlint.model.facts.designed_stores import Clustering, EntryStore, clustering_of
 from momlint.model.facts.forwarding import Forwarding, Uplinks, forwarding_of
 from momlint.model.facts.inlets import Inlet
-from momlint.model.facts.selectors import LinkSelector
+from momlint.model.facts.links import UNWIRED, LinkSelector, Wiring
 from momlint.model.facts.stores import Cluster
 from momlint.model.facts.syntaxes import SYNTAXES, KeySyntax, Syntax, TopicSyntax
-from momlint.model.facts.wiring import UNWIRED, Wiring
 from momlint.model.topology.forbidden import NO_BROKERS, ForbiddenBrokers
 from momlint.model.topology.takeover import Takeovers
 from momlint.model.topology.tolerated import Tolerate as Tolerate  # noqa: PLC0414 - a part of each `Topology`
 from momlint.source.node_names import NO_NAMES, NodeNames
 
 if TYPE_CHECKING:
+    from momlint.model.facts.backlogs import Backlog
     from momlint.model.facts.distribution import LocatedDistribution
-    from momlint.model.facts.queue_limits import Backlog
     from momlint.model.facts.streams import StreamFacts
     from momlint.model.topology.resolved_clients import ClientEnd
     from momlint.model.topology.topic_numbers import TopicNumbers

@@ -28,11 +28,11 @@ from momlint.base.regex.globs import enclosing_glob, expanded
 from momlint.base.regex.syntax import parse
 from momlint.findings.settings import Setting, SettingScope
 from momlint.model.bridged.requirements import MirroredNames
-from momlint.model.facts import product_settings as facts
+from momlint.model.facts import settings as facts
+from momlint.model.facts.backlogs import OFFSETS_RETENTION
 from momlint.model.facts.designed_stores import EntryStore, store_at
-from momlint.model.facts.queue_limits import OFFSETS_RETENTION
-from momlint.model.facts.special_topics import HEARTBEATS
 from momlint.model.facts.stores import Cluster
+from momlint.model.facts.syntaxes import HEARTBEATS
 from momlint.model.topology.covering import TopicIndex, as_expression, overlap
 from momlint.model.topology.resolved import Link
 from momlint.model.topology.tolerated import Tolerate

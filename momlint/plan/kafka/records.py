@@ -13,8 +13,8 @@ from typing import Final, NamedTuple
 
 from momlint.findings import Place
 from momlint.findings.settings import Setting, SettingScope
-from momlint.model.facts import product_settings as facts
-from momlint.model.facts.queue_limits import Amount
+from momlint.model.facts import settings as facts
+from momlint.model.facts.backlogs import Amount
 from momlint.model.facts.settings import ProductSetting
 from momlint.model.facts.stores import Cluster, Store
 from momlint.model.topology.covering import is_filter

@@ -16,8 +16,8 @@ from typing import Final
 
 from momlint.base.regex import expression_in
 from momlint.findings.settings import Setting, SettingScope
-from momlint.model.facts import product_settings as facts
-from momlint.model.facts.queue_limits import OFFSETS_RETENTION, Amount
+from momlint.model.facts import settings as facts
+from momlint.model.facts.backlogs import OFFSETS_RETENTION, Amount
 from momlint.model.facts.settings import ProductSetting
 from momlint.plan.design import ASSUME_LINK, Design, Refusal, broker_refusals, is_host_name
 from momlint.plan.kafka.plan import kafka_plan

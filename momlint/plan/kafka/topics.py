@@ -24,12 +24,12 @@ from momlint.base.regex import expression_in
 from momlint.base.regex.globs import enclosing_glob
 from momlint.model.bridged.filters import Tokens
 from momlint.model.bridged.requirements import MirroredNames, Requirement
-from momlint.model.facts import product_settings as facts
+from momlint.model.facts import settings as facts
 from momlint.model.facts.amounts import seconds_of
+from momlint.model.facts.backlogs import Amount
 from momlint.model.facts.designed_stores import EntryStore
-from momlint.model.facts.product_settings import KAFKA_DEFAULT_RETENTION
-from momlint.model.facts.queue_limits import Amount
-from momlint.model.facts.special_topics import HEARTBEATS
+from momlint.model.facts.settings import KAFKA_DEFAULT_RETENTION
+from momlint.model.facts.syntaxes import HEARTBEATS
 from momlint.model.topology.covering import as_expression
 from momlint.model.topology.partitions import StatedPartitions
 from momlint.model.topology.tolerated import Tolerate

@@ -15,8 +15,8 @@ from itertools import chain, product
 from typing import Final
 
 from momlint.findings.settings import Setting, SettingScope
-from momlint.model.facts import product_settings as facts
-from momlint.model.facts.queue_limits import QUEUE_RULES, Amount
+from momlint.model.facts import settings as facts
+from momlint.model.facts.backlogs import QUEUE_RULES, Amount
 from momlint.model.network.topics import MQTT_FILTERS
 from momlint.model.topology.resolved import Link
 from momlint.plan.design import (

@@ -22,10 +22,9 @@ from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place
 from momlint.findings.settings import Setting, SettingScope
 from momlint.model.bridged.requirements import Requirement
-from momlint.model.facts import nats_settings as facts
+from momlint.model.facts import settings as facts
 from momlint.model.facts.images import NATS
-from momlint.model.facts.nats_settings import SYSTEM_ACCOUNT_NAME
-from momlint.model.facts.settings import ProductSetting
+from momlint.model.facts.settings import SYSTEM_ACCOUNT_NAME, ProductSetting
 from momlint.model.topology.covering import TopicIndex, covers, overlap
 from momlint.model.topology.nats_paths import Hop, forwards_all
 from momlint.model.topology.resolved import Link

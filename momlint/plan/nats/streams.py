@@ -18,8 +18,8 @@ from typing import Final, NamedTuple
 
 from momlint.model.bridged.requirements import Subscriber
 from momlint.model.facts.amounts import seconds_of
-from momlint.model.facts.nats_names import UniqueNames, token_of
-from momlint.model.facts.queue_limits import LIMIT_KEYS, Amount, Backlog, LimitKey
+from momlint.model.facts.backlogs import LIMIT_KEYS, Amount, Backlog, LimitKey
+from momlint.model.facts.streams import UniqueNames, token_of
 from momlint.model.topology.covering import TopicIndex
 from momlint.model.topology.nats_paths import Hop
 from momlint.model.topology.resolved import Topology

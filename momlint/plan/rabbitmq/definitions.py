@@ -22,9 +22,9 @@ from typing import Final, Literal, NamedTuple
 
 from momlint.base.versions import Version, parse_version
 from momlint.findings import Place
-from momlint.model.facts import rabbitmq_settings as facts
+from momlint.model.facts import rabbitmq as facts
 from momlint.model.facts.images import RABBITMQ
-from momlint.model.facts.rabbitmq_releases import PATTERN_BYTES, pattern_bytes
+from momlint.model.facts.rabbitmq import PATTERN_BYTES, pattern_bytes
 from momlint.model.network.topics import EVERYTHING, Words
 from momlint.model.topology.exchanges import DEFAULT_EXCHANGE, Exchanges
 from momlint.plan.design import OPERATOR, Design, Login, Server, application_login, link_login, servers_of

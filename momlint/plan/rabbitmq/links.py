@@ -21,8 +21,8 @@ from typing import Final, NamedTuple
 from momlint.base.errors import TooLarge
 from momlint.base.search import reachable
 from momlint.findings import Place
+from momlint.model.facts.backlogs import LIMIT_KEYS, QUEUE_RULES
 from momlint.model.facts.forwarding import FEDERATION_HOPS
-from momlint.model.facts.queue_limits import LIMIT_KEYS, QUEUE_RULES
 from momlint.model.network.topics import EVERYTHING, TooMany, Words, covered, has_wildcard, may_meet
 from momlint.model.topology.design import filters_of
 from momlint.model.topology.exchanges import DEFAULT_EXCHANGE, Address, Exchanges, reached_queues, renamed

@@ -14,8 +14,8 @@ from typing import Final
 from momlint.base.versions import parse_version
 from momlint.findings import Place
 from momlint.findings.settings import Setting, SettingScope
-from momlint.model.facts import rabbitmq_releases as releases
-from momlint.model.facts import rabbitmq_settings as facts
+from momlint.model.facts import rabbitmq as facts
+from momlint.model.facts import rabbitmq as releases
 from momlint.model.facts.images import RABBITMQ
 from momlint.model.network.topics import may_meet, quoted
 from momlint.model.topology.design import filters_of

@@ -63,7 +63,7 @@ from momlint.solvers.choose import has_integers, open_session
 from momlint.solvers.sessions import QUICK_STEPS, GaveUp, SolverLimits, SolverSession, Some, StepBudget
 
 if TYPE_CHECKING:
-    from momlint.model.facts.durability import Durability
+    from momlint.model.facts.backlogs import Durability
     from momlint.model.formulas.syntax import Formula
     from momlint.prove.options import EngineChoice
     from momlint.solvers.bridged.specifications import SpecQuery

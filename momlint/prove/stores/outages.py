@@ -17,7 +17,7 @@ from itertools import chain, combinations
 from typing import NamedTuple
 
 from momlint.base.phrasing import listed, phrase
-from momlint.model.facts.durability import KEPT, Durability, worst
+from momlint.model.facts.backlogs import KEPT, Durability, worst
 from momlint.model.facts.stores import Cluster, ClusterMember, DataFolder, Store, StoreSetting
 from momlint.model.topology.resolved import Topology
 from momlint.model.topology.tolerated import Tolerate, ToleratedCase

@@ -18,8 +18,8 @@ from momlint.base.phrasing import phrase
 from momlint.base.spelling import closest, is_slip
 from momlint.findings import Problem, Related
 from momlint.findings.verdict import Condition, Standing
-from momlint.model.facts.client_options import ClientOption
 from momlint.model.facts.clients import ClientCondition, ClientHop, ClientName, Direction, NameKind
+from momlint.model.facts.settings import ClientOption
 from momlint.model.facts.stores import Location
 from momlint.model.network.applications import (
     Account,

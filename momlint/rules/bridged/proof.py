@@ -23,9 +23,9 @@ from momlint.base.phrasing import phrase, reason_of
 from momlint.findings import Draft, Place, Proof, ProvedStatement, Summary
 from momlint.findings.settings import Acknowledgement, Setting
 from momlint.findings.verdict import AssumedDetail, EngineUse, Limit, Property, add_engine_use, counted_engine_use
-from momlint.model.facts.client_options import NEEDED_OPTIONS
+from momlint.model.facts.backlogs import QUEUE_RULES
 from momlint.model.facts.designed_stores import stored_subject
-from momlint.model.facts.queue_limits import QUEUE_RULES
+from momlint.model.facts.settings import NEEDED_OPTIONS
 from momlint.model.topology.membership import ClusterMembership
 from momlint.model.topology.resolved import Topology
 from momlint.model.topology.written_entries import topic_label

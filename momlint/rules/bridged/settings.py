@@ -92,7 +92,7 @@ def _search(context: BridgedContext) -> Iterator[Conclusion]:
 
 def _of_routes(context: BridgedContext, assumed: Set[str]) -> Iterator[Conclusion]:
     """Yield the settings of the clients, brokers and links on the required routes. Raises `TooLarge`."""
-    from momlint.model.facts.product_settings import QUEUES_AS_DESIGNED, TOPICS_AS_DESIGNED
+    from momlint.model.facts.settings import QUEUES_AS_DESIGNED, TOPICS_AS_DESIGNED
     from momlint.plan.design import Design, client_settings
 
     design = Design(context.loaded, context.outcomes)
@@ -130,7 +130,7 @@ def _of_kafka(context: BridgedContext, design: Design) -> Iterator[Conclusion]:
 def _of_nats(context: BridgedContext, design: Design) -> Iterator[Conclusion]:
     if context.topology.incomplete:
         return
-    from momlint.model.facts.nats_settings import SOURCES
+    from momlint.model.facts.settings import SOURCES
     from momlint.plan.nats.plan import NatsPlan, nats_settings
 
     for setting in nats_settings(NatsPlan(design, context.stream_layout)):

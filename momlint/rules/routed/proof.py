@@ -23,7 +23,7 @@ from momlint.base.rule_files import traits_of
 from momlint.findings import Proof, Summary
 from momlint.findings.settings import Setting, SettingScope
 from momlint.findings.verdict import MAX_EXEMPTIONS, EngineUse, Limit, Property, SolverCheck, Trusted
-from momlint.model.facts.product_settings import QPID_DISTRIBUTION, ZENOH_MODE
+from momlint.model.facts.settings import QPID_DISTRIBUTION, ZENOH_MODE
 from momlint.model.facts.syntaxes import has_wildcards
 from momlint.model.routed.arrays import without
 from momlint.model.routed.queries import QueryUndecided

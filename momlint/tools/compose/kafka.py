@@ -25,7 +25,7 @@ from momlint.deployments.plans import kafka
 from momlint.deployments.plans.comparison import NEW_FOLDER, Item
 from momlint.deployments.plans.kafka import cluster_values, flow_values, server_values, topic_values
 from momlint.model.bridged.requirements import MirroredNames
-from momlint.model.facts import product_settings as facts
+from momlint.model.facts import settings as facts
 from momlint.model.facts.images import KAFKA
 from momlint.model.topology.covering import as_expression
 from momlint.model.written_files import KAFKA_JOB, RecordedPlan, Values

@@ -22,8 +22,8 @@ from momlint.base.versions import parse_version
 from momlint.deployments.plans.comparison import NEW_FOLDER
 from momlint.deployments.plans.mosquitto import items_of, kinds_of, reminders
 from momlint.model.facts.images import MOSQUITTO
-from momlint.model.facts.nats_names import UniqueNames
-from momlint.model.facts.product_settings import MOSQUITTO_SAVE_SECONDS
+from momlint.model.facts.settings import MOSQUITTO_SAVE_SECONDS
+from momlint.model.facts.streams import UniqueNames
 from momlint.model.written_files import COMPOSE_FILE, UNSUBSCRIBING_PREFIX, WAITING_SCRIPT, RecordedPlan
 from momlint.plan.design import OPERATOR, Design, Refusal, application_login, image_refusals, server_login
 from momlint.plan.mosquitto.bridges import NamedBridge, default_local_id

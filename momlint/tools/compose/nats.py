@@ -19,8 +19,8 @@ from momlint.base.phrasing import counted, joined, listed
 from momlint.deployments.plans.comparison import NEW_FOLDER
 from momlint.deployments.plans.nats import NatsItems, server_values, stream_definitions, stream_values
 from momlint.model.facts.images import NATS, NATS_BOX
-from momlint.model.facts.nats_names import UniqueNames, token_of
-from momlint.model.facts.nats_settings import SYSTEM_ACCOUNT_NAME
+from momlint.model.facts.settings import SYSTEM_ACCOUNT_NAME
+from momlint.model.facts.streams import UniqueNames, token_of
 from momlint.model.written_files import WAITING_SCRIPT, RecordedPlan, Values
 from momlint.plan.design import (
     OPERATOR,

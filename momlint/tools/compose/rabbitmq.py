@@ -21,7 +21,7 @@ from momlint.base.phrasing import counted, listed
 from momlint.deployments.plans.comparison import NEW_FOLDER, Item, Kind, next_record
 from momlint.deployments.plans.rabbitmq import BrokerItems, DurableRoutes, added_nodes, retired_objects
 from momlint.findings import Place
-from momlint.model.facts import rabbitmq_settings as facts
+from momlint.model.facts import rabbitmq as facts
 from momlint.model.facts.images import RABBITMQ
 from momlint.model.network.topics import words_of
 from momlint.model.topology.exchanges import DEFAULT_EXCHANGE, Address, Exchanges, exchanges_of

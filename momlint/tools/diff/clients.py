@@ -30,8 +30,18 @@ from momlint.findings.change_records import (
     TopicDescription,
 )
 from momlint.findings.verdict import Condition, Standing
-from momlint.model.facts.clients import ClientCondition, ClientGrant, ClientHop, ClientName, Direction, Filters
-from momlint.model.facts.grants import VERBS, best_grant, obstacles, user_phrase
+from momlint.model.facts.clients import (
+    VERBS,
+    ClientCondition,
+    ClientGrant,
+    ClientHop,
+    ClientName,
+    Direction,
+    Filters,
+    best_grant,
+    obstacles,
+    user_phrase,
+)
 from momlint.model.facts.stores import Location
 from momlint.model.topology import Topology as ResolvedTopology
 from momlint.tools.diff.edited_lines import EditedLines, line_of

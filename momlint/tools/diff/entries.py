@@ -13,7 +13,7 @@ from momlint.comparison.promises.weakening import weaker_promises
 from momlint.findings import Place
 from momlint.findings.change_records import BacklogChange, ChangedLine, EntryChange, WeakerPromise
 from momlint.model.facts.amounts import per_second, seconds_of
-from momlint.model.facts.queue_limits import LIMIT_KEYS
+from momlint.model.facts.backlogs import LIMIT_KEYS
 from momlint.model.topology.design import directions
 from momlint.model.topology.written_entries import broker_entries, topic_label, written_entries
 from momlint.tools.flow.topology import OpenedTopology

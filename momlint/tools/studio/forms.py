@@ -16,9 +16,9 @@ from typing import TYPE_CHECKING, Any, Final
 from momlint.base.phrasing import reason_of
 from momlint.base.rule_files import traits_of
 from momlint.findings import Severity
+from momlint.model.facts.backlogs import QUEUE_RULES
 from momlint.model.facts.designed_stores import CLUSTERING
 from momlint.model.facts.forwarding import DEFAULT_KINDS, FORWARDING, LINK_KINDS, LinkKind
-from momlint.model.facts.queue_limits import QUEUE_RULES
 from momlint.model.facts.syntaxes import SYNTAXES, Syntax, misplaced_wildcard
 from momlint.model.topology.covering import is_impossible
 from momlint.model.topology.key_reference import TopologyKey

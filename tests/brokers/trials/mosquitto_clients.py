@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, closing
 from functools import partial
 
-from momlint.model.facts.product_settings import MOSQUITTO_SAVE_SECONDS
+from momlint.model.facts.settings import MOSQUITTO_SAVE_SECONDS
 from tests.brokers.trials.clients import ANSWER_SECONDS, Attempt, Batch, Reader, SocketClients, Stream
 from tests.brokers.trials.credentials import Credentials
 from tests.brokers.trials.promises import Promises

@@ -12,7 +12,7 @@ import pytest
 import momlint
 from momlint.cli import main
 from momlint.model.bridged.network import net_of
-from momlint.model.facts.durability import Durability, LinkDurability
+from momlint.model.facts.backlogs import Durability, LinkDurability
 from momlint.prove.bridged import confirm
 from momlint.prove.bridged.durability import outages
 from momlint.prove.bridged.requirements.listing import list_requirements

@@ -21,8 +21,8 @@ from momlint.findings import Draft
 from momlint.findings.settings import Setting
 from momlint.model.bridged.network import net_of
 from momlint.model.bridged.requirements import requirements_of
-from momlint.model.facts import product_settings as facts
-from momlint.model.facts.queue_limits import ConfiguredLimit
+from momlint.model.facts import settings as facts
+from momlint.model.facts.backlogs import ConfiguredLimit
 from momlint.model.facts.stores import Cluster, Store
 from momlint.model.network.clusters import location_of
 from momlint.model.topology.covering import covers

@@ -11,8 +11,8 @@ from momlint.deployments.designs.context import DIFFERS, Difference, Sides
 from momlint.deployments.designs.required_settings import DeployedLinks, FindStated, StatedValue, without_shown
 from momlint.findings import Draft
 from momlint.findings.settings import Setting
-from momlint.model.facts import product_settings as facts
-from momlint.model.facts.durability import Durability, of_filter
+from momlint.model.facts import settings as facts
+from momlint.model.facts.backlogs import Durability, of_filter
 from momlint.model.network.broker import Broker
 from momlint.model.network.clusters import location_of
 from momlint.plan.backlogs import CONDITION as BACKLOG_LIMITS

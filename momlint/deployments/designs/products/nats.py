@@ -12,7 +12,7 @@ from momlint.deployments.designs.context import Difference, Sides
 from momlint.deployments.designs.required_settings import FindStated, without_shown
 from momlint.deployments.designs.streams import DeployedStream, StreamComparison
 from momlint.findings.settings import Setting
-from momlint.model.facts import nats_settings as facts
+from momlint.model.facts import settings as facts
 from momlint.model.topology.covering import covers
 from momlint.plan.design import OPERATOR
 from momlint.plan.nats.plan import NatsPlan

@@ -18,9 +18,8 @@ from momlint.deployments.designs.required_settings import (
 from momlint.findings import Draft
 from momlint.findings.settings import Setting
 from momlint.model.bridged.stores import BoundQueues
-from momlint.model.facts import rabbitmq_settings as facts
-from momlint.model.facts.durability import Durability
-from momlint.model.facts.queue_limits import QUEUE_RULES
+from momlint.model.facts import rabbitmq as facts
+from momlint.model.facts.backlogs import QUEUE_RULES, Durability
 from momlint.model.facts.stores import Store
 from momlint.model.network.broker import Broker
 from momlint.model.network.clusters import location_of

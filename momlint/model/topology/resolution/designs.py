@@ -17,8 +17,8 @@ from typing import TYPE_CHECKING
 
 from momlint.findings import Place
 from momlint.model.facts.forwarding import FORWARDING
+from momlint.model.facts.links import WireNeed
 from momlint.model.facts.syntaxes import Syntax
-from momlint.model.facts.wiring import WireNeed
 from momlint.model.network.protocols import translated
 from momlint.model.topology.covering import covers
 from momlint.model.topology.design import Design, Ends, WrittenBroker, directions, filters_of, servers_by_cluster

@@ -25,9 +25,8 @@ from momlint.base.rule_files import traits_of
 from momlint.findings import Draft, Place, Problem, RelatedDraft, Span
 from momlint.model.facts.choices import Choice, ChoiceCause
 from momlint.model.facts.forwarding import FORWARDING, LINK_KINDS, LinkKind, is_deployed, kind_of, takes_key
-from momlint.model.facts.selectors import LinkSelector
+from momlint.model.facts.links import LinkSelector, Variant
 from momlint.model.facts.syntaxes import Syntax
-from momlint.model.facts.wiring import Variant
 from momlint.model.network.designed_links import DesignedLink, is_implied, link_number
 from momlint.model.network.protocols import translated
 from momlint.model.topology.configuration import DesignedNetwork

@@ -14,11 +14,10 @@ from momlint.base.components import connected
 from momlint.base.phrasing import phrase
 from momlint.base.versions import parse_version
 from momlint.findings import Draft, Place, RelatedDraft
+from momlint.model.facts.backlogs import QUEUE_RULES, Backlog
 from momlint.model.facts.choices import AddressChoice, Choice
-from momlint.model.facts.queue_limits import QUEUE_RULES, Backlog
-from momlint.model.facts.selectors import LinkSelector
+from momlint.model.facts.links import UNWIRED, LinkSelector, Wiring
 from momlint.model.facts.syntaxes import Syntax
-from momlint.model.facts.wiring import UNWIRED, Wiring
 from momlint.model.topology.resolution.brokers import BrokerResolver
 from momlint.model.topology.resolution.context import ResolutionContext
 from momlint.model.topology.resolved import Link, LinkFilter, Topology

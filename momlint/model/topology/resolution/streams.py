@@ -23,10 +23,9 @@ from momlint.base.decimals import decimal_of
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.model.facts.designed_stores import EntryStore, stored_subject
-from momlint.model.facts.designed_streams import API_SUBJECTS, Origin, StoredSubject, covering_subject
 from momlint.model.facts.inlets import Inlet
-from momlint.model.facts.selectors import LinkSelector
-from momlint.model.facts.streams import Consumer
+from momlint.model.facts.links import LinkSelector
+from momlint.model.facts.streams import API_SUBJECTS, Consumer, Origin, StoredSubject, covering_subject
 from momlint.model.topology.covering import TopicIndex, covers, overlap
 from momlint.model.topology.membership import ClusterMembership, declared_members
 from momlint.model.topology.nats_paths import common_subject, paths_of, samples_of

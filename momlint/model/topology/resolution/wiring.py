@@ -21,8 +21,7 @@ from momlint.base.decimals import decimal_of
 from momlint.base.phrasing import joined, listed, phrase
 from momlint.model.facts.choices import AddressChoice, ChoiceCause
 from momlint.model.facts.forwarding import FORWARDING
-from momlint.model.facts.selectors import LinkSelector
-from momlint.model.facts.wiring import Dialling, HubCluster, Variant, WireNeed
+from momlint.model.facts.links import Dialling, HubCluster, LinkSelector, Variant, WireNeed
 from momlint.model.topology.covering import common_filters, overlap
 from momlint.model.topology.membership import ClusterMembership
 from momlint.model.topology.resolved import Colour, Group, Link, LinkFilter, Topology

@@ -28,7 +28,7 @@ from momlint.model.bridged.link_filters import ArcFilter, ends_allow_list
 from momlint.model.bridged.network import NO_LINK, Arc, BridgedNetwork
 from momlint.model.bridged.subscriptions import Need, by_broker
 from momlint.model.bridged.topic_sets import Constraint, TopicSets, whole
-from momlint.model.facts.selectors import LinkSelector
+from momlint.model.facts.links import LinkSelector
 
 #: With more distinct filters in the core, a shape may cost more than a search.
 _MAX_FILTERS = 500

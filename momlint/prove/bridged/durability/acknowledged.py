@@ -25,7 +25,7 @@ from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.requirements import Requirement
 from momlint.model.bridged.stores import ClusterStore, RequiredStores
 from momlint.model.bridged.topic_class import Step
-from momlint.model.facts.nats_settings import SOURCES
+from momlint.model.facts.settings import SOURCES
 from momlint.model.facts.stores import Cluster, Store
 from momlint.model.topology.resolved import Link, QueueSubscriber, Topology
 from momlint.model.topology.tolerated import Tolerate

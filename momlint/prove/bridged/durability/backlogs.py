@@ -18,10 +18,9 @@ from momlint.base.phrasing import phrase
 from momlint.model.bridged.network import Arc, BridgedNetwork
 from momlint.model.bridged.requirements import Requirement, Subscriber
 from momlint.model.facts.amounts import seconds_of
+from momlint.model.facts.backlogs import KEPT, Amount, BacklogFailover, Durability, LimitKey, LinkDurability, worst
 from momlint.model.facts.designed_stores import stored_subject
-from momlint.model.facts.durability import KEPT, BacklogFailover, Durability, LinkDurability, worst
 from momlint.model.facts.forwarding import FORWARDING, LINK_KINDS, Forwarding
-from momlint.model.facts.queue_limits import Amount, LimitKey
 from momlint.model.topology.covering import TopicIndex
 from momlint.model.topology.resolved import Link
 from momlint.model.topology.takeover import targets_of

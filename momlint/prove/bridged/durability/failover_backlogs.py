@@ -24,7 +24,7 @@ from momlint.model.bridged.requirements import Requirement, requirements_of
 from momlint.model.bridged.scenarios import failover_targets_of, rewired
 from momlint.model.bridged.topic_class import Step, TopicClass
 from momlint.model.bridged.topic_sets import Constrained, whole
-from momlint.model.facts.durability import KEPT, BacklogFailover, Durability, LinkDurability, of_filter
+from momlint.model.facts.backlogs import KEPT, BacklogFailover, Durability, LinkDurability, of_filter
 from momlint.prove.bridged.choices.certainty import Guarantees, meets_fork
 from momlint.prove.bridged.confirm import CrossCheck
 from momlint.prove.bridged.durability.backlogs import backlog_of, standbys_of

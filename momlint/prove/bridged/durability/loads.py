@@ -33,9 +33,9 @@ from momlint.model.bridged.scenarios import Scenario
 from momlint.model.bridged.topic_class import Group, Junction, Move
 from momlint.model.bridged.topic_sets import TopicSets
 from momlint.model.facts.amounts import per_second
+from momlint.model.facts.backlogs import QUEUE_RULES
 from momlint.model.facts.choices import AddressChoice, ChoiceCause
-from momlint.model.facts.designed_streams import StoredSubject
-from momlint.model.facts.queue_limits import QUEUE_RULES
+from momlint.model.facts.streams import StoredSubject
 from momlint.model.topology.covering import TopicIndex, overlap
 from momlint.model.topology.nats_paths import common_subject, forwards_some
 from momlint.model.topology.resolved import Topic

@@ -22,9 +22,16 @@ from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.bridged.requirements import Requirement
 from momlint.model.bridged.stores import RequiredStores
 from momlint.model.facts.amounts import duration_text, per_second, seconds_of
-from momlint.model.facts.durability import LinkDurability, of_filter
+from momlint.model.facts.backlogs import (
+    LIMIT_KEYS,
+    QUEUE_RULES,
+    Amount,
+    ConfiguredLimit,
+    LinkDurability,
+    QueueLimits,
+    of_filter,
+)
 from momlint.model.facts.forwarding import LINK_KINDS
-from momlint.model.facts.queue_limits import LIMIT_KEYS, QUEUE_RULES, Amount, ConfiguredLimit, QueueLimits
 from momlint.model.facts.stores import Store
 from momlint.model.topology.membership import declared_members
 from momlint.model.topology.resolved import Topology

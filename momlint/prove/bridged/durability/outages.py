@@ -33,7 +33,7 @@ from momlint.model.bridged.network import Arc, BridgedNetwork
 from momlint.model.bridged.requirements import Requirement, Subscriber, requirements_of
 from momlint.model.bridged.scenarios import Scenario, failover_targets_of, rewired
 from momlint.model.bridged.topic_class import BrokerTopic, Path, Rewritten, Step, TopicClass
-from momlint.model.facts.durability import BacklogFailover, Durability, LinkDurability, of_filter
+from momlint.model.facts.backlogs import BacklogFailover, Durability, LinkDurability, of_filter
 from momlint.model.topology.takeover import Role, targets_of
 from momlint.model.topology.tolerated import Tolerate
 from momlint.prove.bridged.choices.addresses import TrafficEnds, Ways

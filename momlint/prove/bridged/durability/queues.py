@@ -32,9 +32,7 @@ from momlint.model.bridged.stores import RequiredStores
 from momlint.model.bridged.topic_class import BrokerTopic, Junction, Move, Rewritten, Step
 from momlint.model.bridged.topic_sets import Constraint
 from momlint.model.facts.amounts import seconds_of
-from momlint.model.facts.durability import lowest_limit
-from momlint.model.facts.forwarding import LINK_KINDS
-from momlint.model.facts.queue_limits import (
+from momlint.model.facts.backlogs import (
     LIMIT_KEYS,
     QUEUE_RULES,
     Amount,
@@ -42,7 +40,9 @@ from momlint.model.facts.queue_limits import (
     ConfiguredLimit,
     LimitKey,
     QueueLimits,
+    lowest_limit,
 )
+from momlint.model.facts.forwarding import LINK_KINDS
 from momlint.model.facts.stores import Store
 from momlint.model.topology.covering import overlap
 from momlint.prove.bridged.choices.certainty import graph_of, meets_fork

@@ -20,7 +20,7 @@ from momlint.model.bridged.limits import most_findings
 from momlint.model.bridged.network import Arc, BridgedNetwork
 from momlint.model.bridged.requirements import Requirement, Subscriber
 from momlint.model.bridged.stores import RequiredStores
-from momlint.model.facts.durability import KEPT, Durability, LinkDurability, worst
+from momlint.model.facts.backlogs import KEPT, Durability, LinkDurability, worst
 from momlint.model.facts.stores import Cluster, Store
 from momlint.prove.bridged.confirm import CrossCheck
 from momlint.prove.bridged.durability.backlogs import backlog_of

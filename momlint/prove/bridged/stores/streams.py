@@ -37,9 +37,8 @@ from momlint.model.bridged.scenarios import (
 from momlint.model.bridged.stores import RequiredStores
 from momlint.model.bridged.streams import HeldStream, Leg, StreamRoute, StreamRoutes
 from momlint.model.facts.designed_stores import CLUSTERING, EntryStore, store_at, stored_subject
-from momlint.model.facts.designed_streams import Origin, StoredSubject
-from momlint.model.facts.nats_names import UniqueNames, token_of
 from momlint.model.facts.stores import Cluster, Store
+from momlint.model.facts.streams import Origin, StoredSubject, UniqueNames, token_of
 from momlint.model.topology.covering import TopicIndex
 from momlint.model.topology.covering import covers as filter_covers
 from momlint.model.topology.nats_paths import Hop, common_subject, forwards_all

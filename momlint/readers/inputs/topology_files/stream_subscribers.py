@@ -14,8 +14,7 @@ from itertools import permutations, product
 from typing import TYPE_CHECKING
 
 from momlint.base.globs import matching_names
-from momlint.model.facts.nats_names import token_of
-from momlint.model.facts.streams import StreamSubscriber
+from momlint.model.facts.streams import StreamSubscriber, token_of
 from momlint.model.topology.covering import TopicIndex, common_filters, covers
 from momlint.model.topology.takeover import Role, target_names
 

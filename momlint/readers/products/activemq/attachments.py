@@ -20,7 +20,7 @@ from typing import Final, NamedTuple
 
 from momlint.base.phrasing import phrase
 from momlint.base.search import reachable
-from momlint.model.facts.durability import KEPT, UNSTATED
+from momlint.model.facts.backlogs import KEPT, UNSTATED
 from momlint.model.network.locations import At
 from momlint.model.network.model import Cut, Destination, End, Filter, Node, NodeId, Route
 from momlint.model.network.peers import Attachment, AttachmentRequest, Unattached

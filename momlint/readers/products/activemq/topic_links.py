@@ -10,8 +10,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import product
 
 from momlint.base.phrasing import phrase
-from momlint.model.facts.durability import Durability
-from momlint.model.facts.link_traits import QUEUES
+from momlint.model.facts.backlogs import Durability
+from momlint.model.facts.links import QUEUES
 from momlint.model.network.model import End, Filter, Route
 from momlint.model.network.topics import EVERYTHING, TooMany, Words, covered, meet, shared
 from momlint.readers.products.activemq.config import ActiveMqConfig, attribute

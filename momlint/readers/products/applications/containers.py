@@ -17,8 +17,8 @@ from typing import Final, NamedTuple
 
 from momlint.base.hosts import is_loopback, server_name
 from momlint.base.phrasing import phrase
-from momlint.model.facts.client_options import FAILOVER_OPTIONS, NEEDED_OPTIONS
 from momlint.model.facts.clients import ClientProtocol, Direction, NameKind, NearbyBroker
+from momlint.model.facts.settings import FAILOVER_OPTIONS, NEEDED_OPTIONS
 from momlint.readers.products.applications.addresses import AddressSetting, endpoint_of
 from momlint.readers.products.applications.companions import ClientConnection, Companions
 from momlint.readers.products.applications.keys import SettingKey, connection_name, directions_in, key_table

@@ -11,9 +11,9 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final
 
 from momlint.base.hosts import server_name
-from momlint.model.facts.client_options import ClientOption
+from momlint.model.facts.backlogs import KEPT, Durability
 from momlint.model.facts.clients import CLIENT_PROTOCOLS, Surroundings
-from momlint.model.facts.durability import KEPT, Durability
+from momlint.model.facts.settings import ClientOption
 from momlint.model.network.addresses import Address
 from momlint.model.network.applications import Application, ApplicationUse, ClientSession, SettingsFault
 from momlint.model.network.hop_facts import Connection

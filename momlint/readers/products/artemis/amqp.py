@@ -10,7 +10,7 @@ known, `momlint.readers.products.artemis.other_products` uses that record if the
 from __future__ import annotations
 
 from momlint.base.phrasing import phrase
-from momlint.model.facts.durability import Durability, worst
+from momlint.model.facts.backlogs import Durability, worst
 from momlint.model.network.locations import Token
 from momlint.model.network.model import End, Filter, Route
 from momlint.readers.products.artemis.clusters import read_prefixes

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from momlint.base.phrasing import phrase
-from momlint.model.facts.durability import worst
+from momlint.model.facts.backlogs import worst
 from momlint.model.network.choices import queue_consumer
 from momlint.model.network.locations import Token
 from momlint.model.network.model import End, Filter, Route

@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import Final
 
 from momlint.base.phrasing import phrase
-from momlint.model.facts.durability import KEPT
+from momlint.model.facts.backlogs import KEPT
 from momlint.model.network.locations import Token
 from momlint.model.network.model import End, Filter, Node, Route
 from momlint.model.network.topics import has_wildcard

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from momlint.base.phrasing import phrase
-from momlint.model.facts.durability import KEPT, Durability, worst
+from momlint.model.facts.backlogs import KEPT, Durability, worst
 from momlint.model.network.broker import BrokerView
 from momlint.model.network.durability import lost_by, unknown
 from momlint.model.network.locations import At, Token

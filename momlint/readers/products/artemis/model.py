@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from typing import Final, Literal, NamedTuple
 
 from momlint.base.versions import CURRENT, Version
-from momlint.model.facts.durability import Durability
+from momlint.model.facts.backlogs import Durability
 from momlint.model.network.addresses import Address
 from momlint.model.network.broker import BrokerView
 from momlint.model.network.locations import At, Token

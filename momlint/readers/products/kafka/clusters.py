@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 
 from momlint.base.phrasing import phrase
-from momlint.model.facts.durability import KEPT
+from momlint.model.facts.backlogs import KEPT
 from momlint.model.network.broker import Broker
 from momlint.model.network.model import Destination, Filter, NodeId
 from momlint.model.network.peers import Attachment, AttachmentRequest, Linked, Peers, Unattached

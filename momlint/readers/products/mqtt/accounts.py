@@ -11,8 +11,8 @@ from functools import cache, partial
 from typing import Final, NamedTuple
 
 from momlint.base.phrasing import phrase
-from momlint.model.facts.client_options import ClientOption
 from momlint.model.facts.clients import ClientGrant, Direction, Filters
+from momlint.model.facts.settings import ClientOption
 from momlint.model.facts.stores import Location
 from momlint.model.facts.syntaxes import Syntax
 from momlint.model.network.applications import Account, ApplicationUse, ClientSession

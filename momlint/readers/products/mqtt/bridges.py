@@ -13,7 +13,7 @@ from typing import Final
 
 from momlint.base.phrasing import phrase
 from momlint.model.facts.forwarding import FORWARDING
-from momlint.model.facts.link_traits import ALWAYS_ON, PERSISTENCE, RETAIN, TLS
+from momlint.model.facts.links import ALWAYS_ON, PERSISTENCE, RETAIN, TLS
 from momlint.model.network.addresses import Address
 from momlint.model.network.hop_facts import SizeLimit
 from momlint.model.network.locations import At, Token

@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from momlint.base.phrasing import phrase
-from momlint.model.facts.queue_limits import ConfiguredLimit
+from momlint.model.facts.backlogs import ConfiguredLimit
 from momlint.model.facts.stores import Store, StoreSetting, majority
 from momlint.model.network.clusters import location_of
 from momlint.model.network.locations import At, Token

@@ -16,8 +16,8 @@ from momlint.base.hosts import is_loopback
 from momlint.base.phrasing import phrase
 from momlint.base.versions import Version
 from momlint.findings.verdict import Condition
-from momlint.model.facts.durability import KEPT, UNSTATED, Durability, worst
-from momlint.model.facts.link_traits import ALWAYS_ON, PERSISTENCE, TLS
+from momlint.model.facts.backlogs import KEPT, UNSTATED, Durability, worst
+from momlint.model.facts.links import ALWAYS_ON, PERSISTENCE, TLS
 from momlint.model.network.addresses import Address
 from momlint.model.network.broker import BrokerView
 from momlint.model.network.durability import lost_by

@@ -10,8 +10,7 @@ from dataclasses import dataclass, field
 from enum import Enum, auto
 from typing import Literal, NamedTuple
 
-from momlint.model.facts.durability import KEPT, Durability
-from momlint.model.facts.queue_limits import ConfiguredLimit, QueueLimits
+from momlint.model.facts.backlogs import KEPT, ConfiguredLimit, Durability, QueueLimits
 from momlint.model.facts.stores import DataFolder, Store, StoreSetting
 from momlint.model.network.addresses import Address
 from momlint.model.network.broker import BrokerView, Settings

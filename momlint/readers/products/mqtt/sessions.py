@@ -14,8 +14,17 @@ from typing import Final
 
 from momlint.base.phrasing import phrase, reason_of
 from momlint.base.versions import Version
-from momlint.model.facts.durability import KEPT, UNSTATED, BacklogFailover, Durability, worst
-from momlint.model.facts.queue_limits import QUEUE_RULES, ConfiguredLimit, LimitSetting, QueueLimits
+from momlint.model.facts.backlogs import (
+    KEPT,
+    QUEUE_RULES,
+    UNSTATED,
+    BacklogFailover,
+    ConfiguredLimit,
+    Durability,
+    LimitSetting,
+    QueueLimits,
+    worst,
+)
 from momlint.model.network.broker import BrokerView
 from momlint.model.network.durability import lost_by, unknown
 from momlint.model.network.locations import At, Token

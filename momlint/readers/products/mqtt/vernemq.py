@@ -18,7 +18,7 @@ from typing import Final
 
 from momlint.base.hosts import ANY_HOST, is_loopback
 from momlint.base.phrasing import phrase
-from momlint.model.facts.queue_limits import ConfiguredLimit
+from momlint.model.facts.backlogs import ConfiguredLimit
 from momlint.model.facts.stores import StoreSetting
 from momlint.model.network.addresses import read_address
 from momlint.model.network.broker import BrokerView

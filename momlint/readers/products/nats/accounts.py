@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 
 from momlint.base.phrasing import phrase
-from momlint.model.facts.durability import KEPT
+from momlint.model.facts.backlogs import KEPT
 from momlint.model.network.locations import At, Token
 from momlint.model.network.model import End, Filter, Node, Route
 from momlint.readers.products.builder import BrokerBuilder

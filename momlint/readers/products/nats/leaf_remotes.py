@@ -22,7 +22,7 @@ from typing import Final
 from momlint.base.hosts import is_loopback
 from momlint.base.phrasing import listed, phrase
 from momlint.model.facts.choices import ChoiceCause
-from momlint.model.facts.wiring import HubCluster
+from momlint.model.facts.links import HubCluster
 from momlint.model.network.addresses import Address
 from momlint.model.network.choices import replica_cause
 from momlint.model.network.model import AnyOf, NodeId

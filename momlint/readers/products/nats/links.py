@@ -24,8 +24,7 @@ from typing import NamedTuple
 
 from momlint.base.phrasing import phrase
 from momlint.model.facts.forwarding import FORWARDING
-from momlint.model.facts.link_traits import TLS
-from momlint.model.facts.wiring import Dialling, HubCluster, Variant, Wiring
+from momlint.model.facts.links import TLS, Dialling, HubCluster, Variant, Wiring
 from momlint.model.network.broker import Broker
 from momlint.model.network.locations import At
 from momlint.model.network.model import End, Filter, NodeId, Route

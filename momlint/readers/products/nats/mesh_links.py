@@ -16,7 +16,7 @@ from collections.abc import Sequence
 from typing import Literal, NamedTuple, TypeAlias
 
 from momlint.base.phrasing import phrase
-from momlint.model.facts.wiring import WireNeed, Wiring
+from momlint.model.facts.links import WireNeed, Wiring
 from momlint.model.network.locations import At
 from momlint.model.network.model import End, Filter, NodeId, Route
 from momlint.readers.products.builder import BrokerBuilder

@@ -31,8 +31,8 @@ from itertools import islice
 from typing import Final, TypeAlias
 
 from momlint.base.phrasing import phrase
+from momlint.model.facts.backlogs import worst
 from momlint.model.facts.choices import Choice, ChoiceCause
-from momlint.model.facts.durability import worst
 from momlint.model.network.locations import At
 from momlint.model.network.model import Cut, End, NodeId, Route
 from momlint.readers.products.builder import BrokerBuilder

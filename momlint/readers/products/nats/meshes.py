@@ -24,8 +24,7 @@ from typing import Final, NamedTuple
 from momlint.base.components import connected
 from momlint.base.phrasing import phrase
 from momlint.model.facts.choices import Choice, ChoiceCause
-from momlint.model.facts.selectors import LinkSelector
-from momlint.model.facts.wiring import Wiring
+from momlint.model.facts.links import LinkSelector, Wiring
 from momlint.model.network.addresses import Address
 from momlint.model.network.choices import replicas_at
 from momlint.model.network.locations import At, Token

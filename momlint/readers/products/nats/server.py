@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from momlint.base.phrasing import phrase
 from momlint.base.versions import CURRENT, Version
-from momlint.model.facts.durability import Durability
+from momlint.model.facts.backlogs import Durability
 from momlint.model.facts.stores import DataFolder, Location, StoreSetting
 from momlint.model.facts.streams import Consumer, StreamFacts
 from momlint.model.network.addresses import Address

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
-from momlint.model.facts.durability import UNSTATED, Durability
+from momlint.model.facts.backlogs import UNSTATED, Durability
 from momlint.model.network.broker import BrokerView, Settings
 from momlint.model.network.locations import At
 from momlint.model.network.model import ClientId, End

@@ -13,7 +13,7 @@ from itertools import product
 from typing import Final
 
 from momlint.base.phrasing import phrase
-from momlint.model.facts.durability import KEPT, Durability, worst
+from momlint.model.facts.backlogs import KEPT, Durability, worst
 from momlint.model.network.durability import lost, lost_by, unknown
 from momlint.model.network.locations import At, Token
 from momlint.model.network.model import ClientId, End, Route

@@ -12,8 +12,8 @@ from momlint.base.phrasing import phrase
 from momlint.findings import Affected, Draft, RelatedDraft
 from momlint.findings.verdict import Condition, RequiredClient, Standing
 from momlint.model.bridged.clients import ClientNames, Naming
-from momlint.model.facts.client_options import NEEDED_OPTIONS
 from momlint.model.facts.clients import ClientHop
+from momlint.model.facts.settings import NEEDED_OPTIONS
 from momlint.model.topology.resolved import Topic, Topology
 from momlint.model.topology.resolved_clients import ClientEnd
 from momlint.prove.bridged.deliveries.violations import StoppedClient

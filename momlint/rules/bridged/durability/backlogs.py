@@ -30,7 +30,7 @@ from momlint.findings.verdict import AssumedDetail, Limit, Property
 from momlint.model.bridged.limits import most_findings
 from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.facts.amounts import seconds_of
-from momlint.model.facts.queue_limits import QUEUE_RULES
+from momlint.model.facts.backlogs import QUEUE_RULES
 from momlint.model.topology.load import LoadedTopology
 from momlint.model.topology.written_entries import topic_label
 from momlint.plan.backlogs import CONDITION, backlog_settings

@@ -17,7 +17,7 @@ from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
 from momlint.model.bridged.address_choices import with_every_end
 from momlint.model.bridged.network import BridgedNetwork, ids_on_path
 from momlint.model.facts.amounts import duration_text, rate_text
-from momlint.model.facts.queue_limits import LIMIT_KEYS, QUEUE_RULES, Amount, ConfiguredLimit, LimitKey, QueueLimits
+from momlint.model.facts.backlogs import LIMIT_KEYS, QUEUE_RULES, Amount, ConfiguredLimit, LimitKey, QueueLimits
 from momlint.model.facts.stores import Store
 from momlint.model.topology.covering import TopicIndex
 from momlint.model.topology.resolved import Topic

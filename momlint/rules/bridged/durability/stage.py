@@ -39,7 +39,7 @@ from momlint.rules.conclusions import Conclusion, Conclusions, gaps_among, set_a
 
 if TYPE_CHECKING:
     from momlint.model.bridged.requirements import Requirement
-    from momlint.model.facts.durability import LinkDurability
+    from momlint.model.facts.backlogs import LinkDurability
     from momlint.prove.bridged.durability.acknowledged import RequirementGroup
     from momlint.prove.bridged.durability.queues import Overflows
 

@@ -18,7 +18,7 @@ from momlint.findings.routes import RouteSet
 from momlint.model.bridged.filters import Tokens
 from momlint.model.bridged.network import Arc, BridgedNetwork
 from momlint.model.bridged.topic_sets import TopicSets, whole
-from momlint.model.facts.selectors import LinkSelector
+from momlint.model.facts.links import LinkSelector
 from momlint.prove.bridged.durability.failover_backlogs import StrandedBacklog
 from momlint.prove.bridged.durability.standbys import EmptyStandby, lacks_backlogs
 from momlint.prove.bridged.graph.arrivals import members_of

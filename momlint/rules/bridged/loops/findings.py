@@ -37,7 +37,7 @@ from momlint.model.bridged.subscriptions import overlapping_filter
 from momlint.model.bridged.topic_class import Rewritten, Step, TopicClass
 from momlint.model.bridged.topic_sets import whole
 from momlint.model.bridged.topic_subsets import TopicSubset
-from momlint.model.facts.special_topics import DEFAULT_EXCHANGE, is_heartbeat
+from momlint.model.facts.syntaxes import DEFAULT_EXCHANGE, is_heartbeat
 from momlint.prove.bridged.graph.copies import Guards, RenamedCopies
 from momlint.prove.bridged.graph.duplicates import endless_entries, reading_entries, refusing_entries
 from momlint.prove.bridged.loops.causes import (

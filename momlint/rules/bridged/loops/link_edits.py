@@ -29,7 +29,7 @@ from momlint.model.bridged.network import BridgedNetwork, net_of
 from momlint.model.bridged.scenarios import Scenario, colours_of, tolerated
 from momlint.model.bridged.topic_class import BrokerTopic, Rewritten, TopicClass
 from momlint.model.bridged.topic_sets import Constrained, TopicSets, whole
-from momlint.model.facts.link_traits import QUEUES, REMOVABLE_PARTS, STANDBY, RemovableParts
+from momlint.model.facts.links import QUEUES, REMOVABLE_PARTS, STANDBY, RemovableParts
 from momlint.model.failures import has_budget
 from momlint.prove.bridged.choices.certainty import uncertain_spots
 from momlint.prove.bridged.graph.copies import ClassOutcome, Copy, Guards, compute_outcome, sends

@@ -16,8 +16,8 @@ from momlint.model.bridged.requirements import Requirement
 from momlint.model.bridged.scenarios import Scenario
 from momlint.model.bridged.streams import HeldStream, StreamRoutes
 from momlint.model.facts.designed_stores import CLUSTERING, EntryStore, store_at, stored_subject
-from momlint.model.facts.designed_streams import StoredSubject
 from momlint.model.facts.stores import Cluster
+from momlint.model.facts.streams import StoredSubject
 from momlint.model.topology.covering import TopicIndex
 from momlint.model.topology.resolved import Topic
 from momlint.model.topology.tolerated import Tolerate

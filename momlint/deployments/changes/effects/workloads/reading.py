@@ -29,7 +29,7 @@ from momlint.deployments.changes.effects.records import (
 )
 from momlint.deployments.changes.effects.table import kinds
 from momlint.model.facts.amounts import UNLIMITED, duration_text
-from momlint.model.facts.queue_limits import ConfiguredLimit, QueueLimits
+from momlint.model.facts.backlogs import ConfiguredLimit, QueueLimits
 from momlint.model.facts.stores import Cluster, ClusterMember, DataFolder
 from momlint.model.network.broker import Broker
 from momlint.readers.formats.conditions import digest

@@ -20,7 +20,7 @@ from fnmatch import fnmatchcase
 from typing import Final, NamedTuple, TypeAlias
 
 from momlint.base.regex import expression_in
-from momlint.model.facts.queue_limits import Amount, ConfiguredLimit
+from momlint.model.facts.backlogs import Amount, ConfiguredLimit
 from momlint.model.facts.stores import Cluster, Location, Store
 from momlint.model.network.broker import Broker
 from momlint.model.network.clusters import link_id, location_of

@@ -13,9 +13,8 @@ from functools import cache
 from typing import Final
 
 from momlint.base.phrasing import phrase
+from momlint.model.facts.backlogs import KEPT, ConfiguredLimit, Durability, LimitSetting, QueueLimits, lowest_limit
 from momlint.model.facts.designed_stores import CAPS_MINIMUM_FROM
-from momlint.model.facts.durability import KEPT, Durability, lowest_limit
-from momlint.model.facts.queue_limits import ConfiguredLimit, LimitSetting, QueueLimits
 from momlint.model.facts.stores import ClusterMember, Location, Racks, Store, StoreSetting
 from momlint.readers.products.kafka.model.declared import DeclaredTopic, changed_defaults, declared_topics
 from momlint.readers.products.kafka.model.servers import (

@@ -30,8 +30,8 @@ from momlint.base.regex.automata import automaton_of
 from momlint.base.regex.globs import enclosing_glob, expanded
 from momlint.base.regex.syntax import Alternation, Malformed, Unsupported, parse
 from momlint.findings import Problem
-from momlint.model.facts.durability import Durability, worst
-from momlint.model.facts.link_traits import TLS
+from momlint.model.facts.backlogs import Durability, worst
+from momlint.model.facts.links import TLS
 from momlint.model.network.addresses import Address, read_address
 from momlint.model.network.applications import ClientSession, LinkSession
 from momlint.model.network.broker import Broker, BrokerView, Settings

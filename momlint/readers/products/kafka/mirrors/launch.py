@@ -11,7 +11,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from momlint.base.phrasing import phrase
-from momlint.model.facts.durability import UNSTATED, Durability
+from momlint.model.facts.backlogs import UNSTATED, Durability
 from momlint.model.network.applications import ClientSession
 from momlint.model.network.hop_facts import Prerequisite
 from momlint.model.network.locations import At, Token

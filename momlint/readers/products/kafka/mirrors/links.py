@@ -20,8 +20,8 @@ from momlint.base.phrasing import phrase
 from momlint.base.regex import ALPHABET, expression_in
 from momlint.base.regex.automata import share_a_name
 from momlint.model.facts.clients import Direction
-from momlint.model.facts.selectors import LinkSelector
-from momlint.model.facts.special_topics import HEARTBEATS, alias_levels, is_heartbeat
+from momlint.model.facts.links import LinkSelector
+from momlint.model.facts.syntaxes import HEARTBEATS, alias_levels, is_heartbeat
 from momlint.model.network.applications import LinkSession, as_client, link_sessions
 from momlint.model.network.broker import Broker
 from momlint.model.network.locations import At

@@ -11,7 +11,7 @@ from typing import Final
 from momlint.base.phrasing import phrase
 from momlint.base.spelling import most_alike
 from momlint.findings import Severity
-from momlint.model.facts.product_settings import MIRROR_INTERNAL_REST
+from momlint.model.facts.settings import MIRROR_INTERNAL_REST
 from momlint.model.network.applications import ApplicationUse, ClientSession
 from momlint.model.network.hop_facts import SizeLimit
 from momlint.model.network.locations import TOP, At, Token

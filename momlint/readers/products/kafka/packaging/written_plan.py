@@ -18,7 +18,7 @@ from typing import Final
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
-from momlint.model.facts.product_settings import KAFKA_TOPIC_RETENTION
+from momlint.model.facts.settings import KAFKA_TOPIC_RETENTION
 from momlint.readers.formats.containers import ApiRequest
 from momlint.readers.formats.scripts.shell import programs
 from momlint.readers.formats.scripts.shell.state import Shell

@@ -16,11 +16,10 @@ from collections.abc import Iterator, Mapping, Sequence, Set
 from typing import Final, NamedTuple
 
 from momlint.base.phrasing import phrase
-from momlint.model.facts.durability import KEPT
-from momlint.model.facts.selectors import LinkSelector
+from momlint.model.facts.backlogs import KEPT
+from momlint.model.facts.links import LinkSelector, Wiring
 from momlint.model.facts.stores import Location
 from momlint.model.facts.streams import Consumer, CopiedStream, Exposure, StreamFacts, StreamSubscriber
-from momlint.model.facts.wiring import Wiring
 from momlint.model.network.model import End, Filter, Node, NodeId, Route
 from momlint.readers.products.linker import Linker
 from momlint.readers.products.nats.jetstream.limits import expiry_of

@@ -11,8 +11,7 @@ from fractions import Fraction
 from typing import Final
 
 from momlint.base.phrasing import phrase
-from momlint.model.facts.durability import KEPT, Durability
-from momlint.model.facts.queue_limits import Amount, ConfiguredLimit, LimitSetting, QueueLimits
+from momlint.model.facts.backlogs import KEPT, Amount, ConfiguredLimit, Durability, LimitSetting, QueueLimits
 from momlint.model.network.durability import lost_by
 from momlint.model.network.locations import Token
 from momlint.readers.products.builder import BrokerBuilder

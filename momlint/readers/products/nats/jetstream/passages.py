@@ -10,8 +10,8 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
+from momlint.model.facts.links import WireNeed, Wiring
 from momlint.model.facts.stores import Location
-from momlint.model.facts.wiring import WireNeed, Wiring
 from momlint.model.network.locations import At
 from momlint.model.network.model import Cut, NodeId, Route
 from momlint.readers.products.builder import BrokerBuilder

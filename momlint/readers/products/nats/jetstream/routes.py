@@ -19,9 +19,9 @@ from itertools import filterfalse
 from typing import Final, NamedTuple
 
 from momlint.base.phrasing import listed, phrase
-from momlint.model.facts.durability import KEPT, Durability
+from momlint.model.facts.backlogs import KEPT, Durability
+from momlint.model.facts.links import Wiring
 from momlint.model.facts.streams import Consumer, StreamFacts
-from momlint.model.facts.wiring import Wiring
 from momlint.model.network.durability import lost
 from momlint.model.network.locations import TOP
 from momlint.model.network.model import Destination, End, Filter, Node, NodeId, Route

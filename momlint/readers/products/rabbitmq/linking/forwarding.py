@@ -21,9 +21,9 @@ from itertools import product
 from typing import NamedTuple
 
 from momlint.base.phrasing import phrase
+from momlint.model.facts.backlogs import UNSTATED, Durability, worst
 from momlint.model.facts.choices import Choice
-from momlint.model.facts.durability import UNSTATED, Durability, worst
-from momlint.model.facts.selectors import LinkSelector
+from momlint.model.facts.links import LinkSelector
 from momlint.model.network.addresses import Address
 from momlint.model.network.choices import branch
 from momlint.model.network.locations import TOP, At

@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import cache, cached_property, partial
 
 from momlint.base.phrasing import phrase
-from momlint.model.facts.rabbitmq_settings import STRICT_RELEASES
+from momlint.model.facts.rabbitmq import STRICT_RELEASES
 from momlint.model.network.clusters import location_of
 from momlint.model.network.locations import At, Token
 from momlint.model.network.model import Route

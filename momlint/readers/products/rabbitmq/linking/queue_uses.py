@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from momlint.model.facts.rabbitmq_settings import federation_queue
+from momlint.model.facts.rabbitmq import federation_queue
 from momlint.model.network.addresses import Address
 from momlint.model.network.broker import Broker
 from momlint.model.network.clusters import location_of

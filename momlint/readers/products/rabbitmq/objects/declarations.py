@@ -9,7 +9,7 @@ from functools import cached_property
 from typing import Final, NamedTuple
 
 from momlint.base.versions import CURRENT, Version
-from momlint.model.facts.durability import KEPT, Durability
+from momlint.model.facts.backlogs import KEPT, Durability
 from momlint.model.network.locations import At, Token
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.rabbitmq.objects.users import RabbitUsers

@@ -17,7 +17,7 @@ from typing import Final, NamedTuple
 from momlint.base.phrasing import phrase
 from momlint.base.versions import Version
 from momlint.findings import Severity
-from momlint.model.facts import rabbitmq_releases as releases
+from momlint.model.facts import rabbitmq as releases
 from momlint.model.network.locations import At, Token
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.rabbitmq.objects.declarations import EXPORT, RabbitDefinitions

@@ -11,7 +11,7 @@ from typing import Final
 
 from momlint.base.phrasing import phrase
 from momlint.base.versions import parse_version
-from momlint.model.facts.durability import worst
+from momlint.model.facts.backlogs import worst
 from momlint.model.facts.forwarding import FEDERATION_HOPS
 from momlint.model.network.locations import At, Token
 from momlint.readers.products.builder import BrokerBuilder

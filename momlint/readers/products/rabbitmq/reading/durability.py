@@ -11,9 +11,18 @@ from fractions import Fraction
 from typing import TYPE_CHECKING, Final
 
 from momlint.base.phrasing import phrase
-from momlint.model.facts.durability import KEPT, BacklogFailover, Durability, worst
-from momlint.model.facts.link_traits import TLS, standby
-from momlint.model.facts.queue_limits import QUEUE_RULES, Amount, ConfiguredLimit, LimitSetting, QueueLimits
+from momlint.model.facts.backlogs import (
+    KEPT,
+    QUEUE_RULES,
+    Amount,
+    BacklogFailover,
+    ConfiguredLimit,
+    Durability,
+    LimitSetting,
+    QueueLimits,
+    worst,
+)
+from momlint.model.facts.links import TLS, standby
 from momlint.model.network.addresses import read_address
 from momlint.model.network.broker import BrokerView
 from momlint.model.network.durability import lost, lost_by, unknown

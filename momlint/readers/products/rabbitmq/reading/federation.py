@@ -12,7 +12,7 @@ from collections.abc import Collection, Iterator, Sequence
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Severity
-from momlint.model.facts.durability import worst
+from momlint.model.facts.backlogs import worst
 from momlint.model.network.addresses import Address
 from momlint.model.network.model import End, Route
 from momlint.readers.products.builder import BrokerBuilder

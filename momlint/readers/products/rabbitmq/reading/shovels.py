@@ -12,7 +12,7 @@ from typing import Final
 from urllib.parse import unquote
 
 from momlint.base.phrasing import phrase
-from momlint.model.facts.durability import worst
+from momlint.model.facts.backlogs import worst
 from momlint.model.network.addresses import Address
 from momlint.model.network.locations import Token
 from momlint.model.network.model import End, Route
