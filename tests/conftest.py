@@ -15,7 +15,7 @@ from hypothesis.internal.conjecture import providers
 from momlint.base import spreading
 from momlint.cli import console, main
 from tests.cli.topologies import BLACK_HOLE, GOOD, WARNING
-from tests.support.budget import SCALE
+from tests.support.budget import SCALE, unsampled_cases
 from tests.support.commands import Ran, Run
 
 #: The fast stage runs this many cases of a test.
@@ -59,7 +59,9 @@ def pytest_collection():
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(items):
-    """Give each case its group, and move the further cases of a quick test from the fast stage to the slow one."""
+    """Give each case its group and its stage. The further cases of a quick test move to the slow stage."""
+    for item in unsampled_cases(items):
+        item.add_marker(pytest.mark.release)
     items.sort(key=_start_rank)
     fast_cases = Counter()
     for item in items:
