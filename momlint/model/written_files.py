@@ -52,7 +52,7 @@ class FileList:
     design_digest: str = ""
     #: The node ids and ports, by their series and server.
     numbers: dict[str, dict[str, int]] = field(default_factory=dict)
-    #: See `momlint.model.written_files`.
+    #: The items of the running brokers, as in the example at the top of this module.
     plan: dict[str, dict[str, dict[str, Any]]] = field(default_factory=dict)
     files: dict[str, str] = field(default_factory=dict)
     #: Only while a run writes: the digests of the files that it replaces or removes.

@@ -119,7 +119,7 @@ class BrokerItems:
         definitions = self._brokers.get(name_parts(change.name)[0])
         if definitions is None:
             return NOTHING
-        # The files of 0.11 name neither the link of a queue nor its routes. Otherwise `rabbitmq_routes` decides.
+        # The files of 0.11 name neither the link of a queue nor its routes. Otherwise `DurableRoutes` decides.
         if self._is_durable and "targets" in change.old and "link" not in change.old:
             reason = f"no link would read {_queue(change.name)}, which may hold durable messages"
             return Outcome(Effect.REFUSED, reason, "render the unchanged design first, and change it afterwards")

@@ -1,10 +1,10 @@
-"""Describes what happens to a link's messages while it is down. Those that wait for it are its *backlog*.
+"""Describes a link's *backlog*: the messages that wait for the link while it is down, and the limits of their queue.
 
-The product readers create these records, and `momlint.prove.bridged.durability.backlogs` does so for written links.
+`Durability` says whether the messages wait. The product readers create these records, and
+`momlint.prove.bridged.durability.backlogs` does so for written links.
 
-Describes the limits of the queue in which messages wait for a link, and the settings of each product for them.
-
-A topology file states them as a `Backlog`. The product readers give a store its `QueueLimits`.
+A topology file states the limits as a `Backlog`, and the product readers give a store its `QueueLimits`. `QueueRules`
+has the settings of each product for them.
 """
 
 from __future__ import annotations

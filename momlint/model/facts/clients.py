@@ -1,8 +1,6 @@
-"""Reads the conditions, names and grants of a client's hop. Nothing here compares topics.
+"""Describes a client's hop to its broker: the conditions, names and grants, with the result of checking them.
 
-Describes a client hop, with the result of checking it.
-
-The checks of requirements and the commands read these records.
+The checks of requirements and the commands read these records. Nothing here compares topics.
 """
 
 from __future__ import annotations

@@ -76,7 +76,7 @@ NATS_BOX: Final = Image("natsio/nats-box", "0.20.2", {"nats": Program("0.5.1"), 
 
 #: From 4.2.5 to 4.3.9, by the release notes, the configuration schemas, and the code that validates an import:
 #:
-#: - A permission, the number of ``#`` in a binding key, and ``max-hops`` have limits. `rabbitmq_releases` has them.
+#: - A permission, the number of ``#`` in a binding key, and ``max-hops`` have limits. `facts.rabbitmq` has them.
 #: - A URI has at most 65,536 bytes, and its ``connection_timeout`` is at most 180 seconds. No written one sets that.
 #: - A passive declaration needs some permission on its object.
 #: - An import that changes a user's permissions closes that user's connections.

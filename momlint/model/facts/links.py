@@ -1,14 +1,12 @@
-"""Describes the properties of a configured link that do not affect routing, but that a fix must preserve.
+"""Describes the facts about a link that its product supplies, and that no key of a topology file states.
 
-Describes a broker setting that selects the topics of a link and that is declared apart from it.
-
-Describes the links of clusters whose servers are separate brokers. No key of a topology file states these facts.
+- `LinkTraits` has the properties that do not affect routing, but that a fix must preserve.
+- A `LinkSelector` is a broker setting that selects the topics of a link, and is declared apart from it.
+- `Wiring` describes the links of clusters whose servers are separate brokers.
 
 A *wire* is a connection that fails as one. It differs from the ``connection`` of a link if several wires share split
-horizon, as all routes and gateways of a NATS supercluster do. A *hub cluster* is a cluster that a link dials.
-
-A product supplies the facts, and `momlint.model.topology.resolution.wiring` draws the conclusions. All brokers
-are given by their names.
+horizon, as all routes and gateways of a NATS supercluster do. A *hub cluster* is a cluster that a link dials. `Wiring`
+gives all brokers by their names, and `momlint.model.topology.resolution.wiring` draws the conclusions.
 """
 
 from __future__ import annotations

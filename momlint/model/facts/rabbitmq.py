@@ -1,8 +1,9 @@
-"""States the settings of RabbitMQ's nodes, queues and links that a proof may need, with their defaults.
+"""States the settings that a proof may need of RabbitMQ, and what each release accepts in its definitions.
 
-States what each release of RabbitMQ accepts in its definitions. A node that refuses one value does not boot.
+The settings concern nodes, queues and links, and each has its default.
 
-The facts come from the source at each tag. The comments name the modules.
+A node that refuses one value in its definitions does not boot. The facts about releases come from the source at each
+tag, and the comments name the modules.
 """
 
 from __future__ import annotations

@@ -1,14 +1,11 @@
-"""States the settings that a proof may need of each product, with their defaults.
-
-The defaults are those of Kafka 4.4, MirrorMaker 3.9, RabbitMQ 4.2 and Mosquitto 2.0.
-
-States the settings that a proof may need of JetStream. The defaults are those of nats-server 2.9 to 2.15.
-
-Defines how a product states a setting, and compares that with the value that a proof needs.
+"""States the settings that a proof may need of each product and its clients, with their defaults.
 
 Each product lists its settings as `ProductSetting` records. A check that needs a value calls `ProductSetting.needed`.
 
-Describes the options that decide whether a client's connection keeps its messages, such as ``acks`` or QoS.
+The defaults are those of Kafka 4.4, MirrorMaker 3.9, RabbitMQ 4.2, Mosquitto 2.0 and nats-server 2.9 to 2.15. The
+settings of RabbitMQ's nodes, queues and links are in `momlint.model.facts.rabbitmq`.
+
+A `ClientOption`, such as ``acks`` or QoS, decides whether a client's connection keeps its messages.
 """
 
 from __future__ import annotations

@@ -1,16 +1,14 @@
-"""Describes what a deployed JetStream stream holds, who reads it, and where its deliveries can be seen.
+"""Describes the JetStream streams of a deployment or a design.
 
-The NATS reader gives these records to its stores. A *node* is the name of a stream, a consumer or a server's account as
-a broker of the topology.
+`StreamFacts` says what a deployed stream holds, who reads it, and where its deliveries can be seen. The NATS reader
+gives these records to its stores. A *node* is the name of a stream, a consumer or a server's account as a broker of the
+topology.
 
-Describes where the JetStream streams of a design listen.
+In a design, an *origin* is a stream that listens to a subject. A supercluster has at most one for each subject, and the
+servers refuse a second. A *source* is a stream that copies another over a ``durable`` link, and listens to no subject.
 
-An *origin* is a stream that listens to a subject. A supercluster has at most one for each subject, and the servers
-refuse a second. A *source* is a stream that copies another over a ``durable`` link, and listens to no subject.
-
-Makes the names of streams, JetStream domains and users from the names in a design.
-
-These names become tokens of subjects and names of files, so they have only letters, digits, ``_`` and ``-``.
+The names of a design's streams, JetStream domains and users become tokens of subjects and names of files. They
+therefore have only letters, digits, ``_`` and ``-`` (see `token_of`).
 """
 
 from __future__ import annotations

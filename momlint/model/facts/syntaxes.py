@@ -1,8 +1,7 @@
 """States the facts about each topic syntax, and about the brokers whose topics have it.
 
-States the names of topics that a product treats specially, whatever the filters of its links say.
-
-The checks apply these facts, and `momlint.lint.classes` reads them to keep such a topic out of the class of others.
+A product treats some topics specially, whatever the filters of its links say. The checks apply these facts, and
+`momlint.checking.large_tables.classes` reads them to keep such a topic out of the class of others.
 """
 
 from __future__ import annotations

@@ -130,7 +130,7 @@ class Link:
     `id` defaults to ``a--b``, or ``a->b`` for a one-way link. `cost_back` and `latency_ms_back` apply from head to
     tail, and None means the same as the forward value.
 
-    `connection` and the fields after it apply to bridged topologies; `link_model.LinkEntry` documents them.
+    `connection` and the fields after it apply to bridged topologies; `sections.links.LinkEntry` documents them.
     `filters` holds the topic filters, or None to forward everything. A `max_hops` of None uses the guard's default.
     """
 
@@ -170,7 +170,7 @@ class Link:
     backlogs: tuple[Backlog, ...] = ()
     #: The name of its connection in a design, if momlint has generated another `id` for this part of it.
     written_id: str | None = field(default=None, compare=False)
-    #: Whether its `filters` allow only the topics of the required routes (see `resolution.narrowed_links`).
+    #: Whether its `filters` allow only the topics of the required routes (see `resolution.streams`).
     is_narrowed: bool = False
 
     @property

@@ -1,6 +1,6 @@
 """Answer the editor's requests to find, rename and complete the names of brokers and topics.
 
-`momlint.tools.fixing.refactor` finds the occurrences of names, and this module converts them to the protocol's types.
+`momlint.tools.fixing.renaming` finds the occurrences of names, and this module converts them to the protocol's types.
 """
 
 from __future__ import annotations

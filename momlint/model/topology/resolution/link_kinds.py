@@ -1,8 +1,8 @@
 """Checks the ``kind`` of each written link, and replaces the link with those that the product's own files would give.
 
 For example, ``{between: [van, hub-1], kind: leaf}`` becomes a link in each direction, with the other servers of the
-hub's cluster as standbys. The product's linker decides that (see `momlint.model.network.designed_links`). Each resulting
-link keeps the place, the latency and the availability of the written one.
+hub's cluster as standbys. The product's linker decides that (see `momlint.model.network.designed_links`). Each
+resulting link keeps the place, the latency and the availability of the written one.
 
 The kind must fit the topology's product, and the link's other keys must fit the kind. NATS servers turn a chain of
 routes and gateways into a full mesh, so `oversized_mesh` limits the links that they discover.
@@ -15,7 +15,6 @@ from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
-from itertools import combinations
 from math import isqrt
 from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 
@@ -575,7 +574,7 @@ def share_queues(
     mistakes: dict[Place, Draft] = {}
     removed: set[str] = set()
     for (kind, tail, head), links in parallel.items():
-        for first, second in combinations(links, 2):
+        for first, second in itertools.combinations(links, 2):
             syntax = syntax_of(LINK_KINDS[kind].product)
             filters = [_unplaced(filters_of(link, syntax)) for link in (first, second)]
             if filters[0] == filters[1] or _are_reordered(*filters):

@@ -1,7 +1,25 @@
 """Validates one topology document and returns a model of its valid parts.
 
-Invalid entries are reported and removed, and the rest is validated again, so an error in one topic does not hide the
-others. Only the first round reports errors, so each mistake produces one finding.
+In this document, the first link has an invalid cost:
+
+    brokers: {a: {}, b: {}, c: {}}
+    links:
+      - {between: [a, b], cost: cheap}
+      - {between: [b, c], cost: 2}
+
+`check_document` reports that value, and keeps the link with its default cost. It also marks the section as incomplete:
+
+>>> checked = check_document(root, 0, included=False)
+>>> [(draft.code, draft.place.path) for draft in checked.drafts]
+[('MOM102', ('links', 0, 'cost'))]
+>>> [link.cost for link in checked.model.links]
+[1.0, 2.0]
+>>> checked.incomplete
+{'links'}
+
+pydantic validates the document against `TopologyFile`. Invalid values and entries are reported and removed, and the
+rest is validated again, so an error in one topic does not hide the others. Only the first round reports errors, so each
+mistake produces one finding.
 """
 
 from __future__ import annotations
@@ -78,21 +96,6 @@ _MAX_ROUNDS = 12
 _CACHED_SECTIONS: Final = (("failures", "recovery"), ("routing", "tables"))
 
 
-class CachedModels(list[Any]):
-    """A read-only list of models that is reused while its source text is unchanged.
-
-    The resolver caches its result in `resolved`.
-    """
-
-    __slots__ = ("resolved",)
-
-    resolved: Any
-
-    def __init__(self, models: Iterable[Any]) -> None:
-        super().__init__(models)
-        self.resolved = None
-
-
 #: Without one of these keys, an entry would stand for other rows.
 _ROW_KEYS = ("for_each", "where", "group_by")
 
@@ -143,13 +146,6 @@ class ValidatedDocument:
         return path not in self.kept or path in self.expanded
 
 
-def changed(model: T, **fields: object) -> T:
-    """Return a copy of a validated model with other field values."""
-    result = copy.copy(model)
-    result.__dict__.update(fields)
-    return result
-
-
 def check_document(root: Node, document: int, *, included: bool) -> ValidatedDocument:
     """Validate one document. An `included` document may omit the format version."""
     checked = ValidatedDocument()
@@ -162,6 +158,28 @@ def check_document(root: Node, document: int, *, included: bool) -> ValidatedDoc
         checked.lost.update(SECTIONS)
         return checked
     return _Check(root, document, included, checked).run()
+
+
+class CachedModels(list[Any]):
+    """A read-only list of models that is reused while its source text is unchanged.
+
+    The resolver caches its result in `resolved`.
+    """
+
+    __slots__ = ("resolved",)
+
+    resolved: Any
+
+    def __init__(self, models: Iterable[Any]) -> None:
+        super().__init__(models)
+        self.resolved = None
+
+
+def changed(model: T, **fields: object) -> T:
+    """Return a copy of a validated model with other field values."""
+    result = copy.copy(model)
+    result.__dict__.update(fields)
+    return result
 
 
 def check_kinds(checked: ValidatedDocument, root: Node | None, document: int, kinds: Collection[str]) -> None:
