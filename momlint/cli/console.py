@@ -135,7 +135,7 @@ def complain(*lines: str) -> None:
     with _LINE.hidden(), contextlib.suppress(OSError, ValueError, AttributeError):
         shown = [_showable(printable(mask(line)), encoding) for line in lines]
         if _is_terminal(sys.stderr):
-            from momlint.report.worded import folded
+            from momlint.report.worded_verdict import folded
 
             width = _width_of(sys.stderr)
             # Indent continuation lines.

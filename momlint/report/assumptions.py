@@ -20,7 +20,7 @@ from momlint.findings import Proof, Report
 from momlint.findings.folded import abridged
 from momlint.findings.verdict import ACCEPTED_EXEMPTIONS, BASE_RUNS, WRITTEN_ONLY, State, Status, Unshown, Verdict
 from momlint.report.entries import Names
-from momlint.report.worded import sentence
+from momlint.report.worded_verdict import sentence
 
 #: What a verdict assumes even if it proves no requirement, because its findings rest on it.
 _OF_READERS: Final = ("default-stage", "joined-deployments", "registry-modules", BASE_RUNS)

@@ -12,7 +12,7 @@ from momlint.base.phrasing import LISTED, counted, joined, listed
 from momlint.findings import Report
 from momlint.findings.folded import abridged
 from momlint.findings.guarantees import CoveredLoss, EntryGuarantee, Guarantees, LevelGuarantee, Scope, Variables
-from momlint.report.worded import Item, sentence
+from momlint.report.worded_verdict import Item, sentence
 
 #: The verdict has a line for this many entries, or else for this many service levels.
 MAX_LINES: Final = 8

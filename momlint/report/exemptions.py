@@ -11,7 +11,7 @@ from momlint.findings.folded import abridged
 from momlint.findings.guarantees import UnprotectedEnds
 from momlint.findings.verdict import MAX_EXEMPTIONS, ExemptionReason, ExemptRoute
 from momlint.report.entries import Names
-from momlint.report.worded import sentence
+from momlint.report.worded_verdict import sentence
 
 #: The short verdict has lines for this many scenarios.
 _MAX_SCENARIOS: Final = 3

@@ -13,9 +13,9 @@ from momlint.base.escaping import printable
 from momlint.base.phrasing import counted, listed
 from momlint.report.brief import Folded, by_entry
 from momlint.report.causes import by_cause, verdict_by_cause
-from momlint.report.closing import first_words, totals_line
 from momlint.report.requirements import state_counts, worst_first
 from momlint.report.row_names import topics_by_key
+from momlint.report.verdict import first_words, totals_line
 from momlint.report.wording import by_severity, details, see, shown_verdict
 
 if TYPE_CHECKING:
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
     from momlint.findings import Report
     from momlint.findings.verdict import RequirementState
-    from momlint.report.worded import Item, WordedVerdict
+    from momlint.report.worded_verdict import Item, WordedVerdict
 
 #: GitHub refuses a step's summary above 1 MiB and a comment above 65,536 characters.
 MOST = 60_000

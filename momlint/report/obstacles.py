@@ -1,6 +1,6 @@
 """Words the verdict of a run that proved nothing, and the result of each deployment.
 
-`momlint.report.closing` calls the public function that is named after the verdict's status. Each returns the clause
+`momlint.report.verdict` calls the public function that is named after the verdict's status. Each returns the clause
 after the first word, as in "Failed: 2 message loops", and the detail lines below it. A finding is *hidden* if it is
 ignored, suppressed or in the baseline.
 
@@ -23,7 +23,7 @@ from momlint.findings.meaning import FindingRole, Meaning
 from momlint.findings.verdict import Property, State, Status, Verdict
 from momlint.report import claims
 from momlint.report.causes import by_cause, is_undecided
-from momlint.report.worded import Item
+from momlint.report.worded_verdict import Item
 
 #: The short verdict has a line for this many deployments, and counts the rest.
 DEPLOYMENTS_SHOWN: Final = 5

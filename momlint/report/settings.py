@@ -25,7 +25,7 @@ from momlint.base.phrasing import LISTED, joined
 from momlint.findings.guarantees import Variables
 from momlint.findings.settings import Setting, SettingScope, merged_settings
 from momlint.report.entries import Names
-from momlint.report.worded import MAX_LABEL, Item, sentence
+from momlint.report.worded_verdict import MAX_LABEL, Item, sentence
 
 #: The label of each kind of setting that belongs to no broker.
 _LABELS: Final = {

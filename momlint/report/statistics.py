@@ -7,8 +7,8 @@ from collections import Counter
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.findings import Severity
-from momlint.report.closing import totals_line
 from momlint.report.json import VERSION, summary_object
+from momlint.report.verdict import totals_line
 
 if TYPE_CHECKING:
     from momlint.findings import Report

@@ -16,9 +16,9 @@ from momlint.findings.masking.lengths import before_masks
 from momlint.findings.verdict import Status
 from momlint.report import brief
 from momlint.report.causes import by_cause, cause_notes
-from momlint.report.closing import first_words, totals_line
 from momlint.report.placing import quotable
-from momlint.report.worded import PAGE_WIDTH, folded, text_lines
+from momlint.report.verdict import first_words, totals_line
+from momlint.report.worded_verdict import PAGE_WIDTH, folded, text_lines
 from momlint.report.wording import (
     affected_line,
     by_severity,

@@ -9,8 +9,8 @@ from momlint.base.phrasing import arrow, counted, listed
 from momlint.findings import Severity
 from momlint.findings.masking import mask
 from momlint.report.causes import cause_notes, is_undecided
-from momlint.report.closing import worded_verdict
-from momlint.report.worded import Item, WordedVerdict
+from momlint.report.verdict import worded_verdict
+from momlint.report.worded_verdict import Item, WordedVerdict
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -9,12 +9,12 @@ reported_by:
   - deployments/designs/clusters.py
   - deployments/designs/compose.py
   - deployments/designs/context.py
-  - deployments/designs/overrides.py
   - deployments/designs/products/kafka.py
   - deployments/designs/products/mosquitto.py
   - deployments/designs/products/rabbitmq.py
   - deployments/designs/required_settings.py
   - deployments/designs/streams.py
+  - deployments/designs/written_links.py
 traits:
   compares_with_design: true
 verdict:

@@ -20,7 +20,7 @@ function brokerBadge(kind, broker) {
 // Return the brokers that the violated routes of the displayed scenario affect, each group with the words of its tag.
 const harmsShown = () => failing().harms || [];
 
-// Return the tag of an affected box, by the rule of momlint/tools/view/damage.py. That of a stack has counts.
+// Return the tag of an affected box, by the rule of momlint/tools/view/affected_brokers.py. That of a stack has counts.
 function tagNode({ members, x, y, height }, harms) {
   const counts = harms.map(([tagWords, affected]) => [tagWords, members.filter((member) => affected.has(member)).length]);
   const text = counts.filter(([, count]) => count).map(([tagWords, count]) => (members.length > 1 ? `${count.toLocaleString("en")} ${tagWords}` : tagWords)).join(", ");

@@ -23,7 +23,7 @@ VERDICT_MODULES = [
     "findings/verdict.py",
     "findings/meaning.py",
     "checking/verdict.py",
-    "report/closing.py",
+    "report/verdict.py",
     "report/claims.py",
     "report/obstacles.py",
     "report/requirements.py",

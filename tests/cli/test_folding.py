@@ -8,7 +8,7 @@ import pytest
 
 from momlint.checking import Options, lint_unit, merge
 from momlint.report import render
-from momlint.report.worded import folded
+from momlint.report.worded_verdict import folded
 from tests.support.commands import Run
 from tests.support.paths import CHECKOUT, EXAMPLE_FOLDERS
 from tests.support.verdicts import verdict_in

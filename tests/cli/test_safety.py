@@ -13,7 +13,7 @@ import pytest
 
 from momlint.base import writing
 from momlint.base.shell_words import shell_path
-from momlint.report.worded import folded
+from momlint.report.worded_verdict import folded
 from tests.cli.topologies import GOOD
 from tests.support.commands import Run
 from tests.support.paths import CHECKOUT

@@ -14,7 +14,8 @@ from momlint.findings import Problem, Proof, ProvedStatement, Report
 from momlint.findings.guarantees import CoveredLoss, Guarantees, Scope
 from momlint.findings.meaning import Meaning
 from momlint.findings.verdict import SolverCheck
-from momlint.report import claims, closing, markdown, obstacles, requirements
+from momlint.report import claims, markdown, obstacles, requirements
+from momlint.report import verdict as closing
 from momlint.report.text import render
 from tests.report.sample import BLACK_HOLE, report, span
 from tests.support.verdicts import items_under, verdict_in, verdict_text

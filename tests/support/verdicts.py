@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 
 from momlint.findings import Finding, Report, Severity
-from momlint.report.worded import text_lines
+from momlint.report.worded_verdict import text_lines
 from momlint.report.wording import shown_verdict
 
 _VERDICT = re.compile(

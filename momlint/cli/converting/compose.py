@@ -37,7 +37,7 @@ from momlint.report.entries import Names
 from momlint.report.placing import with_stated_columns
 from momlint.report.settings import setting_items
 from momlint.report.text import WIDTH
-from momlint.report.worded import ASSUMED, NOT_COVERED, PAGE_WIDTH, Item, TitledList, WordedVerdict, text_lines
+from momlint.report.worded_verdict import ASSUMED, NOT_COVERED, PAGE_WIDTH, Item, TitledList, WordedVerdict, text_lines
 from momlint.report.wording import location, place, shown_verdict
 from momlint.run.checking import Run
 from momlint.run.options import ReadingOptions

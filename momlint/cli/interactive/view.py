@@ -23,7 +23,7 @@ from momlint.run.settings import did_you_mean
 if TYPE_CHECKING:
     from momlint.model.opened import Opened
     from momlint.model.topology.load import LoadedTopology
-    from momlint.tools.view.form import DrawnPath, Picture
+    from momlint.tools.view.diagram import DrawnPath, Picture
 
 
 class Drawing(NamedTuple):

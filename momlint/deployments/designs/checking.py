@@ -20,9 +20,9 @@ from momlint.deployments.designs.compose import invalid_host_names, refused_serv
 from momlint.deployments.designs.consequences import consequences_of
 from momlint.deployments.designs.context import DIFFERS, Difference, Sides
 from momlint.deployments.designs.links import LinkComparison
-from momlint.deployments.designs.overrides import BrokerSettings, unconfirmed_links
 from momlint.deployments.designs.products import kafka, mosquitto, nats, rabbitmq
 from momlint.deployments.designs.required_settings import judged, settings_of_design
+from momlint.deployments.designs.written_links import BrokerSettings, unconfirmed_links
 from momlint.findings import Affected, Draft, Finding, Proof, Related, RelatedDraft
 from momlint.findings.verdict import WRITTEN_ONLY, AssumedDetail, Limit, Property
 

@@ -48,7 +48,7 @@ def covers(wide: str, narrow: str, syntax: KeySyntax) -> bool:
         return wide == narrow
     facts = SYNTAXES[syntax]
     if facts.has_key_expressions:
-        return includes(wide, narrow)
+        return zenoh_includes(wide, narrow)
     if syntax in LINEAR_FILTERS:
         # A topic has at least one level, so `#` means `+/#`.
         return LINEAR_FILTERS[syntax].covers(wide, facts.below_parent if narrow == facts.rest else narrow)
@@ -68,7 +68,7 @@ def overlap(key: str, other: str, syntax: KeySyntax) -> bool:
         return covers(key, other, syntax) or covers(other, key, syntax)
     facts = SYNTAXES[syntax]
     if facts.has_key_expressions:
-        return intersects(key, other)
+        return zenoh_intersects(key, other)
     if syntax in LINEAR_FILTERS:
         return LINEAR_FILTERS[syntax].overlap(key, other)
     if facts.has_regex and (expression_in(key) is not None or expression_in(other) is not None):
@@ -146,8 +146,8 @@ def _literal_levels(key: str, syntax: KeySyntax) -> dict[int, str]:
     if facts.has_regex and expression_in(key) is not None:
         return {}
     if facts.has_key_expressions:
-        levels = list(levels_of(key))
-        wildcards = frozenset(filter(is_wildcard, levels))
+        levels = list(zenoh_levels(key))
+        wildcards = frozenset(filter(is_zenoh_wildcard, levels))
     else:
         levels = facts.split(key)
         wildcards = facts.wildcards if is_filter(key, syntax) else frozenset()
@@ -208,7 +208,7 @@ def _matches_expression(expression: str, topic: str) -> bool:
 
 
 @lru_cache(maxsize=4096)
-def levels_of(key: str) -> tuple[str, ...]:
+def zenoh_levels(key: str) -> tuple[str, ...]:
     """Split a key expression. Each wildcard for one level becomes ``$*``, and precedes an adjacent ``**``."""
     spellings = {"+": _ANY_TEXT, "*": _ANY_TEXT, "#": ANY_LEVELS}
     levels: list[str] = []
@@ -222,14 +222,14 @@ def levels_of(key: str) -> tuple[str, ...]:
     return tuple(levels)
 
 
-def is_wildcard(level: str) -> bool:
-    """Return whether one of the `levels_of` a key expression matches other text than itself."""
+def is_zenoh_wildcard(level: str) -> bool:
+    """Return whether one of the `zenoh_levels` a key expression matches other text than itself."""
     return level == ANY_LEVELS or (_ANY_TEXT in level and not level.startswith(_VERBATIM))
 
 
 def has_stray_star(key: str) -> bool:
     """Return whether a ``*`` is neither a whole level nor part of ``$*``. Zenoh refuses such a key."""
-    return any("*" in level.replace(_ANY_TEXT, "") for level in levels_of(key) if level != ANY_LEVELS)
+    return any("*" in level.replace(_ANY_TEXT, "") for level in zenoh_levels(key) if level != ANY_LEVELS)
 
 
 def has_empty_level(key: str) -> bool:
@@ -239,33 +239,33 @@ def has_empty_level(key: str) -> bool:
 
 def reserved_character(key: str) -> str:
     """Return a character that Zenoh refuses in a key, or an empty string. A ``$`` may only start ``$*``."""
-    text = "".join(level.replace(_ANY_TEXT, "") for level in levels_of(key))
+    text = "".join(level.replace(_ANY_TEXT, "") for level in zenoh_levels(key))
     return next((character for character in text if character in "#?$"), "")
 
 
-def is_refused(key: str) -> bool:
+def is_refused_by_zenoh(key: str) -> bool:
     """Return whether a text is no key expression."""
     return has_empty_level(key) or bool(reserved_character(key)) or has_stray_star(key)
 
 
-def includes(wide: str, narrow: str) -> bool:
+def zenoh_includes(wide: str, narrow: str) -> bool:
     """Return whether `wide` matches all keys of `narrow`. Like Zenoh, this matches each ``**`` only with a ``**``."""
-    return _align(levels_of(wide), levels_of(narrow), ANY_LEVELS, _level_includes, is_mutual=False)
+    return _align(zenoh_levels(wide), zenoh_levels(narrow), ANY_LEVELS, _level_includes, is_mutual=False)
 
 
-def intersects(key: str, other: str) -> bool:
+def zenoh_intersects(key: str, other: str) -> bool:
     """Return whether some key matches two key expressions."""
-    return _align(levels_of(key), levels_of(other), ANY_LEVELS, _levels_intersect, is_mutual=True)
+    return _align(zenoh_levels(key), zenoh_levels(other), ANY_LEVELS, _levels_intersect, is_mutual=True)
 
 
 def _level_includes(wide: str, narrow: str) -> bool:
-    if narrow == ANY_LEVELS or not is_wildcard(wide) or narrow.startswith(_VERBATIM):
+    if narrow == ANY_LEVELS or not is_zenoh_wildcard(wide) or narrow.startswith(_VERBATIM):
         return wide == narrow
     return _align(_characters(wide), _characters(narrow), _ANY_TEXT, str.__eq__, is_mutual=False)
 
 
 def _levels_intersect(level: str, other: str) -> bool:
-    if not (is_wildcard(level) and is_wildcard(other)):
+    if not (is_zenoh_wildcard(level) and is_zenoh_wildcard(other)):
         return _level_includes(level, other) or _level_includes(other, level)
     return _align(_characters(level), _characters(other), _ANY_TEXT, str.__eq__, is_mutual=True)
 

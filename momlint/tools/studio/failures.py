@@ -29,14 +29,14 @@ if TYPE_CHECKING:
 
 SetKind: TypeAlias = Literal["colour", "group"]
 
-_SECTIONS: Final[dict[SetKind, tuple[tuple[str, ...], ...]]] = {
+_SET_SECTIONS: Final[dict[SetKind, tuple[tuple[str, ...], ...]]] = {
     "colour": WRITTEN_SCENARIO_PATHS,
     "group": (("groups",),),
 }
 #: The paths whose values may name a colour or a group.
 _REFERENCES: Final = {"colour": (*COLOUR_ROUTES, ("failures", "planned", "added", "-")), "group": FAILING_ROUTES}
 
-_PATH: Final = ("failures", "takeover")
+_TAKEOVER_PATH: Final = ("failures", "takeover")
 
 CASE_KEYS: Final = ("links", "brokers", "among", "groups", "sites", "zones", "clusters", "restarts")
 _COUNTS_OF_WORD: Final = {"single-link": {"links": "1"}, "single-broker": {"brokers": "1"}}
@@ -71,7 +71,7 @@ class WrittenSet(NamedTuple):
 def written_sets(loaded: LoadedTopology, kind: SetKind) -> Iterator[WrittenSet]:
     """Yield the colours or the groups of all documents."""
     for number, (_, document) in enumerate(loaded.documents):
-        for path in _SECTIONS[kind]:
+        for path in _SET_SECTIONS[kind]:
             section = document.find(path)
             if isinstance(section, MappingNode):
                 yield from (WrittenSet(number, path, entry) for entry in section.entries)
@@ -89,7 +89,7 @@ def add_set(text: TextEdits, kind: SetKind, name: str, failed: Sequence[str]) ->
     """Add a colour or a group to the section that the file has, in whichever spelling."""
     _require_new_set(text.loaded, kind, name)
     for number, (_, document) in enumerate(text.loaded.documents):
-        for path in _SECTIONS[kind]:
+        for path in _SET_SECTIONS[kind]:
             if document.find(path) is not None:
                 text.new[number, path].append(f"{yaml_name(name)}: {yaml_list(failed)}")
                 return
@@ -162,7 +162,7 @@ def written_takeovers(loaded: LoadedTopology) -> list[WrittenTakeover]:
     """Return the entries of all documents."""
     takeovers = []
     for number, (_, document) in enumerate(loaded.documents):
-        section = document.find(_PATH)
+        section = document.find(_TAKEOVER_PATH)
         if isinstance(section, MappingNode):
             takeovers += [WrittenTakeover(number, entry) for entry in section.entries]
     return takeovers
@@ -173,8 +173,8 @@ def add_takeover(text: TextEdits, name: str, targets: Sequence[str]) -> None:
     _require_new_takeover(text, name)
     entry = _entry(name, targets)
     for number, (_, document) in enumerate(text.loaded.documents):
-        if document.find(_PATH) is not None:
-            text.new[number, _PATH].append(entry)
+        if document.find(_TAKEOVER_PATH) is not None:
+            text.new[number, _TAKEOVER_PATH].append(entry)
             return
     text.append("failures", "takeover", f"{{{entry}}}")
 
@@ -187,14 +187,14 @@ def change_takeover(text: TextEdits, old: str, name: str, targets: Sequence[str]
         _require_new_takeover(text, name)
         text.entries.append((takeover.document, takeover.entry, entry))
     elif list(targets) != takeover.targets:
-        text.update_at(takeover.document, _PATH, {old: yaml_list(targets)})
+        text.update_at(takeover.document, _TAKEOVER_PATH, {old: yaml_list(targets)})
 
 
 def remove_takeover(text: TextEdits, name: str) -> None:
     """Remove an entry. The last one takes the key ``takeover`` with it."""
     document = _find_takeover(text, name).document
     is_last = sum(takeover.document == document for takeover in written_takeovers(text.loaded)) == 1
-    text.drop(document, _PATH if is_last else (*_PATH, name))
+    text.drop(document, _TAKEOVER_PATH if is_last else (*_TAKEOVER_PATH, name))
 
 
 def _entry(name: str, targets: Sequence[str]) -> str:
@@ -208,7 +208,7 @@ def _entry(name: str, targets: Sequence[str]) -> str:
 def _find_takeover(text: TextEdits, name: str) -> WrittenTakeover:
     for takeover in written_takeovers(text.loaded):
         if takeover.name == name:
-            text.find(takeover.document, (*_PATH, name))  # This refuses an entry from an anchor.
+            text.find(takeover.document, (*_TAKEOVER_PATH, name))  # This refuses an entry from an anchor.
             return takeover
     raise Unpatchable(f"there is no takeover of `{name}`")
 

@@ -47,7 +47,7 @@ if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.model import BrokerEntry
     from momlint.model.topology.resolved import Broker, Link, Topology
-    from momlint.tools.view.form import Picture
+    from momlint.tools.view.diagram import Picture
 
 
 _BROKER_KEYS: Final = ("site", "address", "tags", "processing_ms", "transit", *BROKER_KEYS)

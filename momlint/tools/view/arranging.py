@@ -36,7 +36,7 @@ from momlint.tools.view.connectors import (
     points_of,
     straight_between,
 )
-from momlint.tools.view.form import ClientLink, Picture, Shape, Zone
+from momlint.tools.view.diagram import ClientLink, Picture, Shape, Zone
 from momlint.tools.view.grouping import common_text, framed_sites
 from momlint.tools.view.layout import (
     CASE_HEIGHT,

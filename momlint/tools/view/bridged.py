@@ -1,6 +1,6 @@
 """Draws a bridged topology, with the paths of each topic pattern and each requirement in each failure scenario.
 
-`momlint.tools.view.gathering` calls `draw`, and `momlint.tools.view.form` defines the data.
+`momlint.tools.view.gathering` calls `draw`, and `momlint.tools.view.diagram` defines the data.
 
 - A *pair* is one topic pattern from a publishing broker to one receiving broker.
 - A *state* is the index of a failure scenario in the diagram. State 0 is normal operation.
@@ -30,11 +30,10 @@ from momlint.findings.verdict import Condition, Standing, State
 from momlint.model.failures import Failure, Scenario
 from momlint.report.causes import by_cause
 from momlint.tools.flow.conditions import CheckedCondition
+from momlint.tools.view.affected_brokers import add_damage
 from momlint.tools.view.conditions import HopConditions
 from momlint.tools.view.counterexamples import first_error
-from momlint.tools.view.damage import add_damage
-from momlint.tools.view.drawing import MAX_TOPICS, add_topics, drawn
-from momlint.tools.view.form import (
+from momlint.tools.view.diagram import (
     DrawnFlow,
     DrawnFlows,
     DrawnLanguage,
@@ -50,6 +49,7 @@ from momlint.tools.view.form import (
     StateKind,
     Status,
 )
+from momlint.tools.view.drawing import MAX_TOPICS, add_topics, drawn
 from momlint.tools.view.requirements import DRAWN, MAX_ALL_ROUTES, MAX_ROUTES, Traced, add_requirements, drawn_counts
 from momlint.tools.view.scenarios import (
     Standbys,

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from momlint.findings.masking import mask
 from momlint.findings.verdict import Standing
 from momlint.tools.flow.clients import client_infos
-from momlint.tools.view.form import ClientLink, DrawnClient, NameUse
+from momlint.tools.view.diagram import ClientLink, DrawnClient, NameUse
 
 if TYPE_CHECKING:
     from momlint.findings import Finding
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from momlint.model.topology.resolved import Topic
     from momlint.model.topology.resolved_clients import ClientEnd
     from momlint.tools.flow.clients import ClientInfo, NameInfo
-    from momlint.tools.view.form import Picture
+    from momlint.tools.view.diagram import Picture
 
 #: A diagram draws up to this many clients singly, in all and at one broker. Broken clients come first.
 _MAX_SINGLE, _MAX_SINGLE_AT_BROKER = 30, 10

@@ -13,13 +13,13 @@ from momlint.findings.masking import mask
 from momlint.findings.verdict import Condition, Standing
 from momlint.tools.flow.clients import checked_conditions
 from momlint.tools.flow.conditions import CheckedCondition, LinkConditions
-from momlint.tools.view.form import DrawnCondition, RouteEnd
+from momlint.tools.view.diagram import DrawnCondition, RouteEnd
 
 if TYPE_CHECKING:
     from momlint.findings.verdict import RequirementState
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.resolved_clients import ClientEnd
-    from momlint.tools.view.form import Picture, SourceLocations
+    from momlint.tools.view.diagram import Picture, SourceLocations
 
 _WORDS: Final = {Standing.MET: "checked", Standing.ASSUMED: "assumed", Standing.BROKEN: "violated"}
 FORWARDS: Final = CheckedCondition(Condition.FILTER, Standing.MET, "the link forwards the message")

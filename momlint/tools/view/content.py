@@ -34,8 +34,7 @@ from momlint.readers.products.aws.model import AwsLink
 from momlint.rules.content import RouteCheck
 from momlint.tools.flow.conditions import CheckedCondition
 from momlint.tools.view.conditions import FORWARDS, HopConditions
-from momlint.tools.view.drawing import add_topics, drawn
-from momlint.tools.view.form import (
+from momlint.tools.view.diagram import (
     DrawnPath,
     DrawnScenario,
     Pair,
@@ -45,6 +44,7 @@ from momlint.tools.view.form import (
     SourceLocations,
     Status,
 )
+from momlint.tools.view.drawing import add_topics, drawn
 from momlint.tools.view.requirements import MAX_ROUTES, Traced, add_requirements
 
 if TYPE_CHECKING:

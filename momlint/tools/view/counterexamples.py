@@ -16,12 +16,12 @@ from momlint.base.phrasing import arrow, listed
 from momlint.base.search import reachable
 from momlint.findings.masking import mask
 from momlint.report.causes import by_cause
-from momlint.tools.view.form import DrawnPath, DrawnScenario, Focus, Picture
+from momlint.tools.view.diagram import DrawnPath, DrawnScenario, Focus, Picture
 from momlint.tools.view.requirements import VIOLATIONS, violated_pairs
 
 if TYPE_CHECKING:
     from momlint.findings import Finding, Related
-    from momlint.tools.view.form import Fault
+    from momlint.tools.view.diagram import Fault
 
 
 #: A finding without a path opens the boxes of at most this many brokers.
@@ -98,7 +98,7 @@ def shown(finding: Finding, picture: Picture, index: Index) -> Highlight:
 
 
 class FindingCase(NamedTuple):
-    """What the diagram draws for a finding. Indices are as in `momlint.tools.view.form`.
+    """What the diagram draws for a finding. Indices are as in `momlint.tools.view.diagram`.
 
     - `state`, `links`, `brokers`, `pair`: as in `Highlight`.
     - `usual`: the path of normal operation, if the failure breaks it and leaves the message no other.

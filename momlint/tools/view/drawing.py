@@ -16,7 +16,7 @@ from momlint.findings.masking import mask
 from momlint.model.facts.designed_stores import CLUSTERING
 from momlint.model.topology.resolved import LinkFilter
 from momlint.model.topology.written_entries import written_items
-from momlint.tools.view.form import DrawnBroker, DrawnLink, DrawnTopic, Picture, Shape, SourceLocations
+from momlint.tools.view.diagram import DrawnBroker, DrawnLink, DrawnTopic, Picture, Shape, SourceLocations
 from momlint.tools.view.roles import add_roles
 from momlint.tools.view.spellings import Spelling, spelling_of, values_at
 

@@ -40,8 +40,8 @@ from momlint.source.garbage_collector import collector_paused
 from momlint.tools.view.clients import add_clients
 from momlint.tools.view.counterexamples import Index, case_of, first_error, mark_faults, mark_routes
 from momlint.tools.view.designs.selection import choose_design
-from momlint.tools.view.form import DrawOptions, Picture, SourceLocations
-from momlint.tools.view.levels import arrange
+from momlint.tools.view.detail_levels import arrange
+from momlint.tools.view.diagram import DrawOptions, Picture, SourceLocations
 from momlint.tools.view.merging import merged
 from momlint.tools.view.overview import add_broker_sets
 from momlint.tools.view.parts import add_parts

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from momlint.tools.view.form import Picture
+    from momlint.tools.view.diagram import Picture
 
 #: Only topologies with more than `FEW_BROKERS` brokers have groups. A group has at least `_SMALLEST` members.
 FEW_BROKERS, _SMALLEST = 20, 8

@@ -15,20 +15,20 @@ from momlint.base.escaping import printable
 from momlint.base.phrasing import listed
 from momlint.base.rendering import template
 from momlint.findings.masking import mask
+from momlint.tools.view.affected_brokers import described, harms_of, tags_of
 from momlint.tools.view.counterexamples import BROKEN, RISK, FindingCase, Index, case_of, failure_of, faults_in
-from momlint.tools.view.damage import described, harms_of, tags_of
 from momlint.tools.view.designs.lettering import width_of
 from momlint.tools.view.designs.marks import marks_of
-from momlint.tools.view.form import Focus, Picture
+from momlint.tools.view.detail_levels import case_sheet
+from momlint.tools.view.diagram import Focus, Picture
 from momlint.tools.view.layout import MARGIN
-from momlint.tools.view.levels import case_sheet
 from momlint.tools.view.masking import masked
 from momlint.tools.view.sheets import CHARACTER, Sheet, shortened
 
 if TYPE_CHECKING:
     from momlint.findings import Finding
     from momlint.tools.view.connectors import Point
-    from momlint.tools.view.form import DrawnPath, DrawnScenario
+    from momlint.tools.view.diagram import DrawnPath, DrawnScenario
     from momlint.tools.view.sheets import DrawnConnector
 
 

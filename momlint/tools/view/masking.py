@@ -6,7 +6,7 @@ from dataclasses import replace
 from functools import cache
 
 from momlint.findings.masking import mask
-from momlint.tools.view.form import DrawnScenario, Picture
+from momlint.tools.view.diagram import DrawnScenario, Picture
 
 
 def masked(picture: Picture) -> Picture:

@@ -11,8 +11,8 @@ from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from momlint.tools.view.damage import joined_damage
-from momlint.tools.view.form import (
+from momlint.tools.view.affected_brokers import joined_damage
+from momlint.tools.view.diagram import (
     DrawnFlows,
     DrawnPath,
     DrawnRequirement,

@@ -34,7 +34,7 @@ from momlint.base.name_patterns import VARIABLE
 from momlint.base.phrasing import counted
 from momlint.findings.masking import mask
 from momlint.model.topology.written_entries import broker_entries
-from momlint.tools.view.form import BrokerSet, DrawnLink, Focus, Picture
+from momlint.tools.view.diagram import BrokerSet, DrawnLink, Focus, Picture
 from momlint.tools.view.grouping import FEW_BROKERS, common_text, filter_shape, framed_sites
 from momlint.tools.view.sheets import DrawnBox, DrawnConnector, Label, label_of, shortened
 

@@ -27,8 +27,8 @@ from momlint.report.causes import by_cause, summary_by_cause
 from momlint.report.obstacles import DEPLOYMENTS_SHOWN
 from momlint.report.requirements import worst_first
 from momlint.report.wording import shown_verdict
+from momlint.tools.view.affected_brokers import described, harms_of
 from momlint.tools.view.counterexamples import BROKEN, RISK, FindingCase, Index, case_of
-from momlint.tools.view.damage import described, harms_of
 from momlint.tools.view.designs.marks import marks_of
 from momlint.tools.view.grouping import common_text
 from momlint.tools.view.masking import masked
@@ -36,7 +36,7 @@ from momlint.version import __version__
 
 if TYPE_CHECKING:
     from momlint.findings import Finding, Related, Report
-    from momlint.tools.view.form import DrawnPath, DrawnScenario, Pair, PairDelivery, Picture, WorstCase
+    from momlint.tools.view.diagram import DrawnPath, DrawnScenario, Pair, PairDelivery, Picture, WorstCase
     from momlint.tools.view.gathering import PageContent
     from momlint.tools.view.sheets import Sheet
 

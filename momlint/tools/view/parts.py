@@ -18,7 +18,7 @@ from momlint.model.opened import real_location
 from momlint.model.topology.membership import MEMBER_PREFIX
 from momlint.readers.products.registry import PRODUCTS
 from momlint.tools.flow.clusters import StoreInfo, cluster_infos
-from momlint.tools.view.form import DrawnPart, LinkKind, PartLink, Picture, Shape, Zone
+from momlint.tools.view.diagram import DrawnPart, LinkKind, PartLink, Picture, Shape, Zone
 
 if TYPE_CHECKING:
     from momlint.findings import Finding

@@ -24,7 +24,7 @@ from momlint.base.rule_files import traits_of
 from momlint.findings.verdict import REQUIRED, RequirementState, State
 from momlint.model.topology.service_levels import has_service_levels, service_levels
 from momlint.rules.wording import described_level
-from momlint.tools.view.form import (
+from momlint.tools.view.diagram import (
     DrawnRequirement,
     Pair,
     PairDelivery,
@@ -39,7 +39,7 @@ if TYPE_CHECKING:
     from momlint.findings import Finding, Report
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.resolved import Topology
-    from momlint.tools.view.form import SourceLocations
+    from momlint.tools.view.diagram import SourceLocations
 
 
 _SEVERITIES: Final[dict[Result, int]] = {"exempt": 0, "holds": 1, "open": 2, "fails": 3}

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 from momlint.base.phrasing import counted
 from momlint.findings.masking import mask
-from momlint.tools.view.form import TopicBan, TopicRole
+from momlint.tools.view.diagram import TopicBan, TopicRole
 from momlint.tools.view.grouping import common_text
 from momlint.tools.view.sheets import shortened
 from momlint.tools.view.spellings import Spelling, by_pattern, common_pattern, spelt, topic_spelling
@@ -19,7 +19,7 @@ from momlint.tools.view.spellings import Spelling, by_pattern, common_pattern, s
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.takeover import Role
-    from momlint.tools.view.form import Picture, SourceLocations
+    from momlint.tools.view.diagram import Picture, SourceLocations
 
 #: The verb of each role, for one broker and for several.
 _VERBS: Final[dict[Role, tuple[str, str]]] = {

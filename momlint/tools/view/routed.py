@@ -23,9 +23,8 @@ from momlint.findings.verdict import RequirementState, State
 from momlint.model.failures import NOTHING_FAILED, Failure, Scenario
 from momlint.report.changes import describe_overruns
 from momlint.tools.flow.wording import describe_choice, describe_end, have_failed
-from momlint.tools.view.damage import add_damage
-from momlint.tools.view.drawing import add_topics, drawn
-from momlint.tools.view.form import (
+from momlint.tools.view.affected_brokers import add_damage
+from momlint.tools.view.diagram import (
     DrawnPath,
     DrawnRequirement,
     DrawnScenario,
@@ -38,6 +37,7 @@ from momlint.tools.view.form import (
     StateKind,
     WorstCase,
 )
+from momlint.tools.view.drawing import add_topics, drawn
 from momlint.tools.view.requirements import MAX_ROUTES, agreed_summaries, drawn_counts, is_over_budget
 
 if TYPE_CHECKING:

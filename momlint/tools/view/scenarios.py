@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from itertools import islice
 from typing import TYPE_CHECKING
 
-from momlint.tools.view.form import DrawnScenario, StateKind
+from momlint.tools.view.diagram import DrawnScenario, StateKind
 
 if TYPE_CHECKING:
     from momlint.answers.bridged.routes import BridgedAnswers
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from momlint.findings import Finding, Witness
     from momlint.model.failures import Crossable, Scenario
     from momlint.model.topology.resolved import Topology
-    from momlint.tools.view.form import Picture
+    from momlint.tools.view.diagram import Picture
 
 
 #: A diagram adds at most this many failures of whole zones, sites and groups that findings name.

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
-from momlint.tools.view.form import LinkKind, Shape
+from momlint.tools.view.diagram import LinkKind, Shape
 from momlint.tools.view.sheets import LegendEntry
 
 #: The width in pixels that a slanted or rounded end adds to a box.

@@ -1,6 +1,6 @@
 """Defines the shapes of one layout, and cuts their labels to size.
 
-Indices are as in `momlint.tools.view.form`, and lengths are in pixels.
+Indices are as in `momlint.tools.view.diagram`, and lengths are in pixels.
 """
 
 from __future__ import annotations

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from momlint.base.phrasing import joined
 from momlint.rules.protocols.sites.model import read
-from momlint.tools.view.form import DrawnBroker, DrawnLink, DrawnScenario, DrawnTopic, Picture, SourceLocations
+from momlint.tools.view.diagram import DrawnBroker, DrawnLink, DrawnScenario, DrawnTopic, Picture, SourceLocations
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology

@@ -9,7 +9,7 @@ import pytest
 import yaml
 
 from momlint.checking import Options
-from momlint.tools.view.form import Picture
+from momlint.tools.view.diagram import Picture
 from momlint.tools.view.gathering import PageOptions, SimulatedFailure, gather
 from tests.prove.bridged.brute import published
 from tests.reference.bridged_topics import matches

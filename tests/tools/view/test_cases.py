@@ -15,7 +15,7 @@ import pytest
 from momlint.answers.bridged import routes
 from momlint.checking import Options
 from momlint.tools.view import bridged, routed
-from momlint.tools.view.form import Picture, RequirementSummary
+from momlint.tools.view.diagram import Picture, RequirementSummary
 from momlint.tools.view.gathering import gather
 from tests.support.budget import seeds
 

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from momlint.checking import Options
-from momlint.tools.view.form import Picture
+from momlint.tools.view.diagram import Picture
 from momlint.tools.view.gathering import gather
 from momlint.tools.view.image import svg
 from momlint.tools.view.page import data_of, page

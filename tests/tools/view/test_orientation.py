@@ -13,7 +13,7 @@ import pytest
 
 from momlint.checking import Options
 from momlint.tools.view.connectors import Board, Request, points_of
-from momlint.tools.view.form import Picture
+from momlint.tools.view.diagram import Picture
 from momlint.tools.view.gathering import gather
 from momlint.tools.view.image import svg
 from momlint.tools.view.page import page

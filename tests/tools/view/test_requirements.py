@@ -12,7 +12,7 @@ import yaml
 
 from momlint.answers.bridged import routes as scenarios
 from momlint.checking import Options
-from momlint.tools.view.form import Picture
+from momlint.tools.view.diagram import Picture
 from momlint.tools.view.gathering import gather
 from momlint.tools.view.image import svg
 from tests.support.budget import seeds

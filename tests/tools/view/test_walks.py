@@ -13,7 +13,7 @@ from momlint.model.topology.load import LoadedTopology
 from momlint.prove.routed.next_hops.build import build
 from momlint.rules.analysers import complete
 from momlint.tools.view import routed
-from momlint.tools.view.form import DrawnPath, DrawOptions, PairDelivery, Picture, SourceLocations
+from momlint.tools.view.diagram import DrawnPath, DrawOptions, PairDelivery, Picture, SourceLocations
 from momlint.tools.view.gathering import gather
 from tests.support.budget import SCALE, seeds
 from tests.support.oracles import Oracle

@@ -18,7 +18,7 @@ from momlint.model.facts.inlets import Inlet
 from momlint.model.facts.stores import Cluster
 from momlint.model.facts.syntaxes import SYNTAXES, KeySyntax, has_wildcards
 from momlint.model.topology.bans import unwanted_publishers
-from momlint.model.topology.covering import is_refused
+from momlint.model.topology.covering import is_refused_by_zenoh
 from momlint.model.topology.membership import ClusterMembership
 from momlint.model.topology.requirements.partial_lists import lists_only_requirements
 from momlint.model.topology.resolution.bridged import resolve_bridged
@@ -343,4 +343,4 @@ def _report_imported_findings(context: ResolutionContext) -> None:
 def _may_be_invalid(key: str, syntax: KeySyntax) -> bool:
     """Return whether a key without a valid wildcard needs a check of its syntax."""
     facts = SYNTAXES[syntax]
-    return is_refused(key) if facts.has_key_expressions else facts.single in key or facts.rest in key
+    return is_refused_by_zenoh(key) if facts.has_key_expressions else facts.single in key or facts.rest in key

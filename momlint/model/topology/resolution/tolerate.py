@@ -24,7 +24,7 @@ from momlint.model.topology.short_forms.empty_entries import empty_requirement, 
 from momlint.model.topology.tolerated import FailureLimit, Tolerate, ToleratedCase
 
 _SECTION = "failures.tolerate"
-_PATH = ("failures", "tolerate")
+_TOLERATE_PATH = ("failures", "tolerate")
 #: The path and the counts of each case of one ``tolerate``.
 _Cases: TypeAlias = Sequence[tuple[tuple[str | int, ...], TolerateEntry]]
 
@@ -82,7 +82,7 @@ def resolve_tolerate(
         combined = with_unprotected(context, brokers, combined, colours)
     if combined is None:
         return Tolerances(None, None, topics, sites)
-    of_file = next((tolerate for place, tolerate in resolved.items() if place.path == _PATH), None)
+    of_file = next((tolerate for place, tolerate in resolved.items() if place.path == _TOLERATE_PATH), None)
     if of_file is not None:
         of_file = _with_shared_keys(of_file, combined)
         if len(resolved) == 1:
@@ -116,7 +116,7 @@ def _written(context: ResolutionContext, topics: Sequence[Topic]) -> dict[Place,
     for number, model in context.models:
         if model.failures is None or model.failures.tolerate is None:
             continue
-        place = Place(number, _PATH, "key")
+        place = Place(number, _TOLERATE_PATH, "key")
         if written:
             context.report_duplicate("`failures.tolerate`", place, next(iter(written)))
         else:

@@ -15,7 +15,7 @@ from momlint.model.facts.stores import majority
 from momlint.report.counts import PRODUCT_WORDS
 from momlint.tools.view.designs.contents import SOURCE
 from momlint.tools.view.designs.lettering import starting_at, width_of, wrapped
-from momlint.tools.view.form import Picture, SiteZone, Stack
+from momlint.tools.view.diagram import Picture, SiteZone, Stack
 from momlint.tools.view.roles import roles_of
 from momlint.tools.view.sheets import DrawnBox, Icon, shortened
 from momlint.tools.view.spellings import spelt

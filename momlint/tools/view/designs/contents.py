@@ -10,7 +10,7 @@ from momlint.base.phrasing import counted
 from momlint.findings.masking import mask
 from momlint.model.facts.designed_stores import CLUSTERING
 from momlint.report.counts import PRODUCT_WORDS
-from momlint.tools.view.form import DrawnPart, Picture, ServerRole, SiteZone
+from momlint.tools.view.diagram import DrawnPart, Picture, ServerRole, SiteZone
 from momlint.tools.view.spellings import Spelling, topic_spelling
 
 if TYPE_CHECKING:

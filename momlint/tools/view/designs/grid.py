@@ -19,7 +19,7 @@ from momlint.tools.view.designs.bands import Band
 from momlint.tools.view.designs.contents import ELSEWHERE
 from momlint.tools.view.designs.lettering import starting_at, width_of
 from momlint.tools.view.designs.wiring import Wiring
-from momlint.tools.view.form import Focus, Picture, ServerRole, SiteZone
+from momlint.tools.view.diagram import Focus, Picture, ServerRole, SiteZone
 from momlint.tools.view.layout import MARGIN, WIDTH
 from momlint.tools.view.overview import Overview
 from momlint.tools.view.roles import brokers_with_roles

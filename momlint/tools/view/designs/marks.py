@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
+from momlint.tools.view.affected_brokers import Harm, Tag, harms_of, tag_texts
 from momlint.tools.view.connectors import contains
-from momlint.tools.view.damage import Harm, Tag, harms_of, tag_texts
 from momlint.tools.view.designs.lettering import width_of
-from momlint.tools.view.form import DrawnScenario, Picture
+from momlint.tools.view.diagram import DrawnScenario, Picture
 
 if TYPE_CHECKING:
     from momlint.tools.view.connectors import Point

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from momlint.base.components import connected
 from momlint.findings.masking import mask
 from momlint.tools.view.designs.contents import add_design_parts, location_of
-from momlint.tools.view.form import BrokerSet, Focus, Picture, SiteZone, Stack
+from momlint.tools.view.diagram import BrokerSet, Focus, Picture, SiteZone, Stack
 from momlint.tools.view.grouping import common_text
 from momlint.tools.view.overview import MAX_BOXES, MAX_VALUES, Overview
 from momlint.tools.view.roles import brokers_with_roles

@@ -22,7 +22,7 @@ from momlint.base.phrasing import counted
 from momlint.findings.masking import mask
 from momlint.tools.view.connectors import Area, Point, area_around, around_all, contains, grown, overlap, written_point
 from momlint.tools.view.designs.lettering import centred, width_of
-from momlint.tools.view.form import DrawnLink, Picture
+from momlint.tools.view.diagram import DrawnLink, Picture
 from momlint.tools.view.overview import loop_at, share_of
 from momlint.tools.view.roles import brief_names
 from momlint.tools.view.shapes import link_entries, link_entry

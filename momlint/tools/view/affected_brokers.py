@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from momlint.answers.records import Answers
     from momlint.findings import Finding
     from momlint.model.failures import Scenario
-    from momlint.tools.view.form import Picture
+    from momlint.tools.view.diagram import Picture
     from momlint.tools.view.sheets import DrawnBox
 
 #: A page has the damage of this many scenarios.

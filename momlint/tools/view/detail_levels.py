@@ -13,7 +13,7 @@ from typing import NamedTuple
 from momlint.tools.view.arranging import MAX_PARTS, Arrangement, CaseArrangement, OverviewArrangement
 from momlint.tools.view.connectors import crossings
 from momlint.tools.view.designs.grid import draw_design
-from momlint.tools.view.form import Focus, Picture
+from momlint.tools.view.diagram import Focus, Picture
 from momlint.tools.view.grouping import groups
 from momlint.tools.view.layout import CASE_HEIGHT, HEIGHT, MAX_ROUTED, DiagramLayout
 from momlint.tools.view.overview import MAX_BOXES, MAX_VALUES, Overview

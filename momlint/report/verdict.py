@@ -16,7 +16,7 @@ from momlint.report.counts import checked_line
 from momlint.report.entries import MAX_LINES, Names, entry_items
 from momlint.report.not_covered import covered_lines, not_covered, unchecked_lines, unchecked_summary
 from momlint.report.obstacles import DEPLOYMENTS_SHOWN, deployment_items, proved_share
-from momlint.report.worded import (
+from momlint.report.worded_verdict import (
     ASSUMED,
     EXEMPT,
     NOT_COVERED,

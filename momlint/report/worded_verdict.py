@@ -1,4 +1,4 @@
-"""Defines the verdict in words. `momlint.report.closing` builds it, and every output for people renders it.
+"""Defines the verdict in words. `momlint.report.verdict` builds it, and every output for people renders it.
 
     Checked 2 Kafka clusters (12 brokers) and 1 link.                            checked
     Proved: 1 topic is delivered in normal operation.                            outcome
