@@ -1,8 +1,9 @@
 """Draw topologies as a self-contained HTML page or as SVG.
 
-Python computes all paths and verdicts. The script in the page only displays them. Start with `momlint.tools.view.diagram`,
-which defines the data of a diagram. `momlint.tools.view.gathering` builds the diagrams, `momlint.tools.view.detail_levels`
-chooses their detail and layout, and `momlint.tools.view.page` and `momlint.tools.view.image` render them.
+Python computes all paths and verdicts. The script in the page only displays them. Start with
+`momlint.tools.view.diagram`, which defines the data of a diagram. `momlint.tools.view.gathering` builds the diagrams,
+`momlint.tools.view.detail_levels` chooses their detail and layout, and `momlint.tools.view.page` and
+`momlint.tools.view.image` render them.
 
 - The page's content security policy blocks all requests and foreign scripts.
 - The state of a requirement comes from the verdict record. Python repeats the analysers' checks for each scenario on
