@@ -184,7 +184,7 @@ def compare(seed):
     if seed % 2 and "takeover" in topology["failures"] and "unprotected" not in topology["failures"]:
         written = _with_zones(topology)
     with patch.object(cuts, "ROUTES_PER_BROKER", 0 if seed % 3 == 0 else cuts.ROUTES_PER_BROKER):
-        usual = ["search.has_dense_routes", "cuts.ROUTES_PER_BROKER"]
+        usual = ["lengths.has_dense_routes", "cases.ROUTES_PER_BROKER"]
         report = checked(written, "auto", is_reduced=seed % 8 > 0, usual=usual)
     label = report.verdict.status + (f", {confirmation_of(report)}" if report.verdict.status == "proved" else "")
     return Outcome(label, [*differences(topology, report), *_wrong_sizes(RoutedNetwork(topology), report)])

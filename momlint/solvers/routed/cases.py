@@ -215,7 +215,8 @@ class CaseLengths:
     A working path is not enough, because routers take the cheapest paths. Each path of a case needs one of two
     arguments:
 
-    - Its cost bounds the length of every path that costs no more, because no link adds more length for each unit of cost.
+    - Its cost bounds the length of every path that costs no more, because no link adds more length for each unit of
+      cost.
     - Its labels show that no path is cheaper, and that no equally cheap one is too long.
 
     Both become rows of ``path_lengths.smt2.j2``, with the costs and latencies of the topology.
