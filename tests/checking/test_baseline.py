@@ -159,6 +159,7 @@ def of_rules() -> list[ParameterSet]:
 
 @pytest.mark.parametrize("path", of_rules())
 @pytest.mark.slow
+@pytest.mark.sample(5)
 def test_findings_of_every_rule_stay_known_when_lines_move(run: Run, path: Path) -> None:
     text = path.read_text()
     code = path.parent.name

@@ -98,6 +98,7 @@ def topology(name, kind, requirement):
 
 
 @pytest.mark.parametrize(("name", "fault"), CASES)
+@pytest.mark.sample(13)
 def test_a_broken_requirement_beside_a_warning_fails_the_run(name, fault, run, tmp_path, monkeypatch):
     kind, requirement, code = BROKEN[fault]
     monkeypatch.chdir(tmp_path)

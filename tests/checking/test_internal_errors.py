@@ -64,6 +64,7 @@ def failing(folder: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[[Exceptio
 @pytest.mark.parametrize("silent", SILENT, ids=" ".join)
 @pytest.mark.parametrize("form", FORMATS)
 @pytest.mark.slow
+@pytest.mark.sample(11)
 def test_the_rest_is_reported(
     form: str, silent: tuple[str, ...], failing: Callable[[Exception], None], run: Run
 ) -> None:

@@ -48,6 +48,7 @@ def silenced(text: str, code: str, options: Options) -> str:
 
 @pytest.mark.parametrize(("code", "other"), PAIRS)
 @pytest.mark.slow
+@pytest.mark.sample(3)
 def test_suppressing_a_rule_reveals_the_superseded_one(
     code: str, other: str, run: Run, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -219,6 +219,7 @@ def record(files):
 
 
 @pytest.mark.parametrize("name", CASES)
+@pytest.mark.sample(8)
 def test_a_baseline_hides_only_what_it_recorded(name):
     text, code, wider, reason, narrower = CASES[name]
     text = text.replace("@", "")
@@ -232,6 +233,7 @@ def test_a_baseline_hides_only_what_it_recorded(name):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", CASES)
+@pytest.mark.sample(6)
 def test_a_comment_of_the_base_hides_only_what_it_hid_there(name):
     text, code, wider, reason, narrower = CASES[name]
     comment = f"  # momlint: ignore[{code}]"

@@ -107,6 +107,7 @@ def test_settings_may_start_with_a_byte_order_mark(run: Run, name: str, header: 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("journey", ["shop", "fleet", "platform", "aws-orders", "ansible-fleet"])
+@pytest.mark.sample(3)
 def test_a_folder_that_looks_like_a_ci_command(run: Run, journey: str) -> None:
     shutil.copytree(CHECKOUT / "tests" / "journeys" / journey, "some-folder")
     expected = run("check", "--engine=graph").out

@@ -221,6 +221,7 @@ def checked_by(example: str, engine: str, *options: str) -> tuple[int, str]:
 @pytest.mark.parametrize(
     "example", ["topologies/six-brokers/topology.yaml", "topologies/fifty-brokers/topology.yaml", *BAD]
 )
+@pytest.mark.sample(3)
 def test_both_engines_give_the_same_report(example: str) -> None:
     assert checked_by(example, "graph") == checked_by(example, "smt")
 

@@ -154,6 +154,7 @@ def test_unwritable_standard_error(case: Case, shell: str, tmp_path: Path) -> No
 @pytest.mark.parametrize(
     ("case", "shell"), [*product(WRITING, [">/dev/full"]), *product(MAIN, [">&- 2>&- <&-"])], ids=named
 )
+@pytest.mark.sample(3)
 def test_unwritable_standard_output(case: Case, shell: str, tmp_path: Path) -> None:
     """The exit code changes to 2 only if a report is lost."""
     ran = momlint(case, tmp_path, shell)
@@ -180,6 +181,7 @@ def test_a_closed_pipe(case: Case, tmp_path: Path) -> None:
     [*product(READING, ["<&-"]), *product(MAIN_READING, ["</dev/full", ">/dev/null <&- 2>&-"])],
     ids=named,
 )
+@pytest.mark.sample(3)
 def test_unreadable_standard_input(case: Case, shell: str, tmp_path: Path) -> None:
     """Standard input is closed or endless."""
     ran = momlint(case, tmp_path, shell)

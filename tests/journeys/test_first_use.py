@@ -21,6 +21,7 @@ def cases():
 
 
 @pytest.mark.parametrize(("edit", "has_topology"), [*cases()])
+@pytest.mark.sample(8)
 def test_an_edit_gives_one_finding_at_its_line(edit, has_topology):
     line = edit.write(Path())
     if not has_topology:

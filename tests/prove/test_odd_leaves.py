@@ -222,6 +222,7 @@ def test_no_leaf_stands_for_an_odd_one(name):
 @pytest.mark.slow
 @pytest.mark.parametrize("has_own_topics", [False, True])
 @pytest.mark.parametrize("name", sorted(TRAITS.keys() - {"per_subscription"}))  # The reference lacks that key.
+@pytest.mark.sample(11)
 def test_a_reduced_fleet_with_an_odd_leaf_agrees_with_the_reference(name, has_own_topics):
     document = fleet(TRAITS[name], has_own_topics=has_own_topics)
     assert disagreements(document, check(document, reduced=True)) == []

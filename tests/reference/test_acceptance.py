@@ -11,6 +11,7 @@ pytestmark = pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(2))
 @pytest.mark.parametrize("way", WAYS)
 @pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.sample(8)
 def test_accepting_one_finding_hides_no_other_fault(kind, way, seed):
     assert alone(KINDS[kind], seed, way)[1] == []
 
@@ -18,5 +19,6 @@ def test_accepting_one_finding_hides_no_other_fault(kind, way, seed):
 @pytest.mark.parametrize("seed", seeds(4))
 @pytest.mark.parametrize("way", ["baseline", "base"])
 @pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.sample(3)
 def test_a_wider_fault_is_reported_and_a_narrower_one_is_not(kind, way, seed):
     assert wider(KINDS[kind], seed, way)[1] == []

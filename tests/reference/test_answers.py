@@ -49,6 +49,7 @@ _SEEDS = [(seed, False) for seed in seeds(30)] + [(seed, True) for seed in seeds
 
 
 @pytest.mark.parametrize(("seed", "has_levels"), _SEEDS)
+@pytest.mark.sample(10)
 def test_check_agrees_with_the_routed_answers(seed, has_levels):
     document = routed_series.topology_of(seed)
     if has_levels:
@@ -63,6 +64,7 @@ def test_check_agrees_with_the_routed_answers(seed, has_levels):
 
 
 @pytest.mark.parametrize(("seed", "has_levels"), _SEEDS)
+@pytest.mark.sample(3)
 def test_check_agrees_with_the_bridged_answers(seed, has_levels):
     document = bridged_levels.with_levels(seed) if has_levels else KINDS["bridged"][0](seed)
     answers = BridgedAnswers(topology_from(bridged_comparison.text_of(document)))

@@ -108,6 +108,7 @@ def test_the_comparison_notices_a_missed_and_a_false_fault(kind):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("first", range(0, 400 * SCALE, BLOCK))
+@pytest.mark.sample(1)
 def test_check_agrees_with_the_reference_and_the_laws_hold(first):
     statuses, features, applied = Counter(), set(), set()
     for seed in range(first, first + BLOCK):

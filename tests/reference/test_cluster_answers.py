@@ -14,6 +14,7 @@ from tests.tools.lsp.renaming import opened_of
 @pytest.mark.slow
 @pytest.mark.parametrize("product", PRODUCTS)
 @pytest.mark.parametrize("seed", seeds(12, first=27))
+@pytest.mark.sample(10)
 def test_the_offered_scenarios_agree_with_the_reference(product, seed):
     design = generate(product, seed)
     (loaded,) = opened_of(text_of(design), "topology.yaml").topologies

@@ -173,6 +173,7 @@ EXAMPLES = {
 
 @pytest.mark.parametrize("reduced", [False, True])
 @pytest.mark.parametrize("name", EXAMPLES)
+@pytest.mark.sample(28)
 def test_both_find_the_known_faults(name, reduced):
     design, kinds = EXAMPLES[name]
     assert {fault.kind for fault in faults_of(design)} == kinds
@@ -215,6 +216,7 @@ def test_check_agrees_about_rare_shapes(product, seed):
 
 @pytest.mark.parametrize("seed", seeds(40))
 @pytest.mark.parametrize("product", PRODUCTS)
+@pytest.mark.sample(24)
 def test_check_agrees_with_the_reference(product, seed):
     design = generate(product, seed)
     assert disagreements(design, check(design, reduced=is_reduced(seed))) == [], text_of(design)

@@ -11,6 +11,7 @@ from tests.support.budget import seeds
 
 
 @pytest.mark.parametrize("seed", seeds(60))
+@pytest.mark.sample(11)
 def test_a_queue_is_proved_only_if_its_one_reader_leads_to_the_subscriber(seed):
     document = default_exchange.generate(random.Random(seed))
     report = momlint.check_text(yaml.safe_dump(document))

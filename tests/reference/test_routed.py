@@ -21,6 +21,7 @@ RULES = Path(__file__).parents[2] / "rules"
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(500))
+@pytest.mark.sample(60)
 def test_check_agrees_with_the_reference_and_the_laws(seed):
     """Each file runs with and without the reductions. The sample takes the other laws in turn."""
     assert compare(seed).wrong == []
@@ -30,6 +31,7 @@ def test_check_agrees_with_the_reference_and_the_laws(seed):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(16, first=19))
+@pytest.mark.sample(4)
 def test_service_levels_agree_with_the_reference_and_the_laws(seed):
     assert compare(seed, has_levels=True).wrong == []
     assert broken_laws(seed, (alone, LAWS[seed % len(LAWS)]), has_levels=True).wrong == []
@@ -37,6 +39,7 @@ def test_service_levels_agree_with_the_reference_and_the_laws(seed):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(40))
+@pytest.mark.sample(16)
 def test_combined_failures_agree_with_the_reference(seed):
     assert depth_series.compare(seed).wrong == []
 
@@ -64,6 +67,7 @@ def test_the_solvers_agree_on_the_exports(seed):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(6))
+@pytest.mark.sample(3)
 def test_a_planned_file_stays_proved(seed):
     assert routed_plans.compare(seed).wrong == []
 

@@ -11,6 +11,7 @@ KINDS = {"MOM803": "loss", "MOM819": "leak", "MOM820": "overflow"}
 
 
 @pytest.mark.parametrize("seed", seeds(24))
+@pytest.mark.sample(9)
 def test_check_finds_the_faults_of_the_reference(seed):
     design = random_design(seed)
     report = momlint.check_text(yaml.safe_dump(design))

@@ -9,5 +9,6 @@ from tests.support.budget import seeds
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.parametrize("seed", seeds(8))
+@pytest.mark.sample(3)
 def test_check_agrees_with_the_reference_and_with_the_same_failures_as_colours(seed, kind):
     assert compare(seed * len(KINDS) + KINDS.index(kind)).wrong == []

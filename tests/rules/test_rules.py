@@ -82,6 +82,7 @@ def test_fixture(case: Path) -> None:
     "case", [case for case in CASES if case.suffix == ".yaml"], ids=lambda path: f"{path.parent.name}/{path.stem}"
 )
 @pytest.mark.slow
+@pytest.mark.sample(22)
 def test_fixture_with_nusmv(case: Path) -> None:
     """The NuSMV engine gives the same findings."""
     nusmv()

@@ -146,6 +146,7 @@ def test_each_standby_address_gets_a_scenario(run: Run, before: str, after: str)
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", sorted(EXAMPLE_FOLDERS.keys() - OTHER_EXAMPLES))
+@pytest.mark.sample(4)
 def test_the_requirements_of_an_example_hold(run: Run, name: str) -> None:
     shutil.copytree(EXAMPLE_FOLDERS[name], "deploy", ignore=shutil.ignore_patterns("topology.yaml"))
     is_rendered = name in ("helm", "kustomize")

@@ -113,6 +113,7 @@ def leaks(report):
 
 @pytest.mark.parametrize("action", ["rotate", "empty", "inline"])
 @pytest.mark.parametrize("place", PLACES)
+@pytest.mark.sample(3)
 def test_no_report_has_a_password(place, action):
     start_from(filled(PLACES[place], OLD) | {"topology.yaml": TOPOLOGY})
     files = filled(PLACES[place], NEW if action == "rotate" else "")
@@ -129,6 +130,7 @@ def test_no_report_has_a_password(place, action):
 
 @pytest.mark.parametrize("lines", [1, 3])
 @pytest.mark.parametrize("place", PLACES)
+@pytest.mark.sample(3)
 def test_no_report_has_a_deleted_password(place, lines):
     files = filled(PLACES[place], OLD)
     start_from(files | {"topology.yaml": TOPOLOGY})

@@ -50,6 +50,7 @@ def errors_of_change(report):
         ("connection east\naddress works:1883\ntopic flow/east/# out 1\n", "", 2),
     ],
 )
+@pytest.mark.sample(3)
 def test_a_gap_excuses_no_lost_route(old, new, line, has_old_gap):
     start_from(WITH_GAP if has_old_gap else PUMPS)
     edit(WITH_GAP)

@@ -47,6 +47,7 @@ def edit_of(files, file, start, new):
 
 
 @pytest.mark.parametrize("product", BREAKING)
+@pytest.mark.sample(2)
 def test_a_breaking_edit_is_one_block_at_its_line(product, tmp_path):
     files = round_trip(starter(product), tmp_path).files
     commit(tmp_path)
@@ -58,6 +59,7 @@ def test_a_breaking_edit_is_one_block_at_its_line(product, tmp_path):
 
 
 @pytest.mark.parametrize("product", BREAKING)
+@pytest.mark.sample(2)
 def test_a_comment_gives_no_finding(product, tmp_path):
     files = round_trip(starter(product), tmp_path).files
     commit(tmp_path)

@@ -174,6 +174,7 @@ def add_to_topic(folder: Path, config: str) -> Path:
         ("retention.bytes=599", TIMED),
     ],
 )
+@pytest.mark.sample(3)
 def test_a_lossy_kafka_topic(folder, config, keys):
     written(folder, KAFKA, keys)
     expect_error(folder, "MOM820", add_to_topic(folder, config), config)
@@ -245,6 +246,7 @@ def edit_queue(folder: Path, broker: str, arguments: dict) -> Path:
         ("shop", "x-max-length-bytes", 599, TIMED),
     ],
 )
+@pytest.mark.sample(3)
 def test_a_lossy_rabbitmq_queue(folder, broker, key, value, keys):
     written(folder, RABBITMQ, keys)
     expect_error(folder, "MOM820", edit_queue(folder, broker, {key: value}), key)

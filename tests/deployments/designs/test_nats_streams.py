@@ -318,6 +318,7 @@ MISTAKES = {
 
 
 @pytest.mark.parametrize("name", MISTAKES)
+@pytest.mark.sample(3)
 def test_a_mistake_is_one_block_with_the_value_to_write(name, written, tmp_path):
     design, edit, place, advice = MISTAKES[name]
     files = edited(written(design), *edit)

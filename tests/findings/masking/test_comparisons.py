@@ -111,6 +111,7 @@ def rotations(file: str, chance: random.Random) -> Iterator[Rotation]:
         ("aws-orders", "heredoc"),
     ],
 )
+@pytest.mark.sample(3)
 def test_no_format_shows_a_rotated_credential(journey: str, form: str, seed: int) -> None:
     shutil.copytree(CHECKOUT / "tests" / "journeys" / journey, ".", dirs_exist_ok=True)
     chance = random.Random(f"{journey} {form} {seed}")

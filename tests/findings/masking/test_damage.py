@@ -81,6 +81,7 @@ def slips_of(reader):
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(1))
 @pytest.mark.parametrize("reader", READERS)
+@pytest.mark.sample(3)
 def test_no_output_has_the_secret_of_a_damaged_file(reader, seed, capsys):
     chance = random.Random(f"{reader} {seed}")
     place, damage = chance.choice(slips_of(reader))
@@ -91,6 +92,7 @@ def test_no_output_has_the_secret_of_a_damaged_file(reader, seed, capsys):
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(1))
 @pytest.mark.parametrize("reader", [reader for reader in READERS if joins_in(files_of(reader))])
+@pytest.mark.sample(3)
 def test_no_output_has_a_secret_that_is_joined_to_another_line(reader, seed, capsys):
     chance = random.Random(f"{reader} {seed}")
     files, secret = files_of(reader), secret_from(chance)
@@ -101,6 +103,7 @@ def test_no_output_has_a_secret_that_is_joined_to_another_line(reader, seed, cap
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(1))
 @pytest.mark.parametrize("packaging", VARIABLES)
+@pytest.mark.sample(3)
 def test_no_output_has_a_secret_whose_variable_replaces_another_value(packaging, seed, capsys):
     chance = random.Random(f"{packaging} {seed}")
     variable, secret = VARIABLES[packaging], secret_from(chance)
@@ -118,6 +121,7 @@ def test_no_output_has_a_secret_whose_variable_replaces_another_value(packaging,
         ("ansible", "hosts.ini", "lost space before"),
     ],
 )
+@pytest.mark.sample(3)
 def test_a_secret_is_masked_where_a_reader_expects_a_key_or_a_host(reader, file, damage, capsys):
     files, secret = files_of(reader), "zxheronquayw"
     place = next(place for place in places_in(files) if place[0] == file)

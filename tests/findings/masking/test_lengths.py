@@ -79,6 +79,7 @@ def filled(files, secret, placeholder="SECRET"):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("product", PRODUCTS)
+@pytest.mark.sample(3)
 def test_no_output_of_a_product_depends_on_the_length_of_its_password(product, capsys):
     assert_equal(*(outputs({}, deployment(product, secret), capsys) for secret in SECRETS))
 

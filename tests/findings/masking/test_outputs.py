@@ -61,6 +61,7 @@ def test_no_format_shows_a_password_in_the_name_of_an_affected_topic(run: Run) -
 
 @pytest.mark.parametrize("product", PRODUCTS)
 @pytest.mark.slow
+@pytest.mark.sample(3)
 def test_no_format_shows_the_password(run: Run, product: str) -> None:
     write(deployment(product))
     outputs = {name: run("check", ".", "--format", name) for name in FORMATS}
@@ -70,6 +71,7 @@ def test_no_format_shows_the_password(run: Run, product: str) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("product", PRODUCTS)
+@pytest.mark.sample(4)
 def test_no_command_shows_the_password(run: Run, product: str) -> None:
     files = write(deployment(product))
     assert "east" in run("inspect", ".")
@@ -93,6 +95,7 @@ def test_no_command_shows_the_password(run: Run, product: str) -> None:
 @pytest.mark.parametrize(
     "character", [" ", '"', "'", "\\", "@", "/", "#", ":", ": ", "<", "&", "{", "}", ",", "?", "`", "$", "=", ";", ")"]
 )
+@pytest.mark.sample(14)
 def test_a_password_that_breaks_the_syntax_is_masked(run: Run, product: str, character: str) -> None:
     files = write(deployment(product, character.join(HALVES)))
     assert json.loads(run("check", *files, "--format", "json"))["summary"]["files"]

@@ -213,6 +213,7 @@ CAPITALS = "id,region\n1,⟦EU⟧\n2,US\n3,US\n"
         ),
     ],
 )
+@pytest.mark.sample(5)
 def test_one_cause_in_a_column_is_one_finding_that_fix_repairs(topology, wrong, right):
     only_finding(topology, wrong, "MOM104")
     run("fix", "topology.yaml")

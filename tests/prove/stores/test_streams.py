@@ -167,6 +167,7 @@ RESULTS = {
 
 
 @pytest.mark.parametrize("name", RESULTS)
+@pytest.mark.sample(16)
 def test_the_result_of_a_design(name: str) -> None:
     text, expected = RESULTS[name]
     assert outcome(text) == expected

@@ -70,6 +70,7 @@ def test_an_unrelated_deployment_changes_no_finding(kind, seed):
 @seeded
 @every_product
 @pytest.mark.slow
+@pytest.mark.sample(3)
 def test_every_command_sees_the_same_deployments(kind, seed, repository):
     random = Random(f"commands {kind} {seed}")
     files = environment(kind, random)

@@ -74,6 +74,7 @@ def test_real_paths_agree_with_the_standard_library(repository):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("folder", REPOSITORIES, ids=lambda path: path.name)
+@pytest.mark.sample(20)
 def test_a_worker_without_the_cache_reports_the_same(folder):
     run = Run(Arguments([str(folder)], engine="graph"))
     assert run.check().findings == lint_units(run.inputs.units(), run.options).findings

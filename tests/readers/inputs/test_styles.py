@@ -51,6 +51,7 @@ def concise(*arguments):
 
 
 @every_style
+@pytest.mark.sample(20)
 def test_the_fault_is_reported_where_the_user_edits_it(style):
     files = faulty(style)
     found = places(check())
@@ -102,6 +103,7 @@ def test_windows_line_endings_give_the_same_findings(style):
 
 
 @every_format
+@pytest.mark.sample(4)
 def test_the_hook_follows_every_file_that_affects_the_result(style):
     files = faulty(style)
     expected = concise()
@@ -113,6 +115,7 @@ def test_the_hook_follows_every_file_that_affects_the_result(style):
 
 
 @every_format
+@pytest.mark.sample(5)
 def test_the_editor_follows_unsaved_changes(style, repository):
     files, folder = faulty(style), Folder(lambda _: Options(engine="graph"))
     folder.roots, expected = [str(repository)], places(check())
@@ -166,6 +169,7 @@ def test_fix_removes_the_fault_or_changes_nothing(style):
 
 
 @every_format
+@pytest.mark.sample(3)
 def test_the_commands_work_and_show_no_secret(style, capsys):
     faulty(style, "bad")
     write(style.files(faulty=False), "good")

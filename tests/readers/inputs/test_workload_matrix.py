@@ -114,6 +114,7 @@ def write_all(name):
 
 
 @pytest.mark.parametrize("name", PRODUCTS)
+@pytest.mark.sample(3)
 def test_the_keyword_filters_change_no_report(name, monkeypatch):
     write_all(name)
     write({"private/compose.yaml": "services:\n  a: {image: acme/a, volumes: [./a.conf:/a.conf]}\n"})

@@ -162,6 +162,7 @@ def test_recognised(name: str) -> None:
 
 @pytest.mark.parametrize("name", WHOLE)
 @pytest.mark.slow
+@pytest.mark.sample(3)
 def test_cut_off_anywhere(name: str) -> None:
     kind, data = WHOLE[name]
     for length in range(0, len(data), 1 if len(data) < 400 else 3):
@@ -170,6 +171,7 @@ def test_cut_off_anywhere(name: str) -> None:
 
 @pytest.mark.parametrize("name", WHOLE)
 @pytest.mark.slow
+@pytest.mark.sample(3)
 def test_scrambled(name: str) -> None:
     kind, data = WHOLE[name]
     draw = random.Random(f"damaged {name}")
@@ -184,6 +186,7 @@ def test_scrambled(name: str) -> None:
 
 @pytest.mark.parametrize("name", WHOLE)
 @pytest.mark.slow
+@pytest.mark.sample(3)
 def test_a_damaged_file_causes_no_internal_error_next_to_a_good_one(name: str, tmp_path: Path) -> None:
     """Run the whole check, from the files to the report."""
     _, data = WHOLE[name]

@@ -75,6 +75,7 @@ CHANGES = {
 
 @pytest.mark.parametrize("change", CHANGES)
 @pytest.mark.slow
+@pytest.mark.sample(3)
 def test_everything_that_a_run_consults_is_compared(check, change):
     before, after = CHANGES[change]
     write(before)
@@ -258,6 +259,7 @@ MORE = "cloudformation", "ecs", "helm", "instructions", "kustomize", "mirrormake
 
 @pytest.mark.slow
 @pytest.mark.parametrize("example", [*FORMATS, *(pytest.param(name, marks=pytest.mark.release) for name in MORE)])
+@pytest.mark.sample(3)
 def test_reports_are_identical_after_random_changes(check, example):
     rng, hits = random.Random(example), 0
     shutil.copytree(EXAMPLE_FOLDERS[example], ".", dirs_exist_ok=True)

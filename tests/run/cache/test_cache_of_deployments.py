@@ -139,6 +139,7 @@ def test_a_malformed_record_is_ignored(steps):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("product", PRODUCTS)
+@pytest.mark.sample(6)
 def test_the_record_of_a_deployment_holds_no_secret(check, run, product):
     write({f"own/{name}": text for name, text in deployment(product).items()})
     run("check", "--var", "X=" + "".join(HALVES))

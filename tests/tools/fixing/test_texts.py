@@ -80,6 +80,7 @@ DAMAGES: dict[str, tuple[str, str, str | None]] = {
 @pytest.mark.parametrize("name", DAMAGES)
 @pytest.mark.parametrize("line_end", ["\n", "\r\n"])
 @pytest.mark.slow
+@pytest.mark.sample(12)
 def test_recovery_routes_are_fixed(name: str, line_end: str) -> None:
     old, new, fixed_text = DAMAGES[name]
     whole = HEAD + COLOURS + RIGHT
@@ -268,6 +269,7 @@ def safely(text: str) -> tuple[FixResult, str]:
 
 @pytest.mark.parametrize("name", DAMAGES)
 @pytest.mark.slow
+@pytest.mark.sample(6)
 def test_safe_mode_keeps_comments(name: str) -> None:
     """`--safe` rejects only the fix that would remove a commented route."""
     old, new, _ = DAMAGES[name]

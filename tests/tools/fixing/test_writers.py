@@ -127,6 +127,7 @@ FIXES: dict[str, tuple[dict[str, str], str, dict[str, list[tuple[str, str]]]]] =
 @pytest.mark.parametrize("line_end", ["\n", "\r\n"])
 @pytest.mark.parametrize("name", FIXES)
 @pytest.mark.slow
+@pytest.mark.sample(5)
 def test_writer_makes_only_the_expected_edits(
     name: str, line_end: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -65,6 +65,7 @@ def test_examples_have_no_findings(topology: str, capsys: pytest.CaptureFixture[
 
 @pytest.mark.parametrize(("topology", "script"), TOPOLOGIES)
 @pytest.mark.slow
+@pytest.mark.sample(3)
 def test_every_policy_delivers_all_events(topology: str, script: str, capsys: pytest.CaptureFixture[str]) -> None:
     policies = simulated(capsys, f"{REPORT}/{topology}.yaml", "--script", f"{REPORT}/{script}.txt", "--all")
     assert tuple(policies) == POLICIES

@@ -71,6 +71,7 @@ BROKER: dict[str, Any] = {"site": "", "address": "", "tags": [], "processing_ms"
     ],
 )
 @pytest.mark.slow
+@pytest.mark.sample(4)
 def test_attributes_of_a_broker(tmp_path: Path, name: str, fields: dict[str, Any], old: str, new: str) -> None:
     says, after = change(tmp_path, TEXT, "change-broker", old=name, name=name, **{**BROKER, **fields})
     assert TEXT.count(old) == 1

@@ -344,6 +344,7 @@ def test_a_secret_in_the_name_of_a_site_is_masked(tmp_path):
 
 @pytest.mark.parametrize("has_mistake", [False, True], ids=["sound", "broken"])
 @pytest.mark.parametrize("name", DESIGNS)
+@pytest.mark.sample(9)
 def test_nothing_overlaps_and_the_page_has_the_marks_of_the_image(browser, tmp_path, name, has_mistake):
     content = gather([write_design(tmp_path, name, has_mistake=has_mistake)], Options(engine="graph"))
     assert bool(content.report.summary.errors) == has_mistake

@@ -103,6 +103,7 @@ def routes_in(summary: str, predicate: str) -> int:
 
 
 @pytest.mark.parametrize("name", CASES)
+@pytest.mark.sample(5)
 def test_the_page_agrees_with_the_verdict_in_every_scenario(browser: Browser, tmp_path: Path, name: str) -> None:
     case = CASES[name]
     verdict = show(browser, tmp_path, case.files).report.verdict
@@ -251,6 +252,7 @@ JOURNEYS = {
 
 
 @pytest.mark.parametrize("name", JOURNEYS)
+@pytest.mark.sample(3)
 def test_a_journey_opens_on_its_failure_and_agrees_with_the_verdict(
     browser: Browser, tmp_path: Path, name: str
 ) -> None:

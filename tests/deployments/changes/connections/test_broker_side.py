@@ -71,6 +71,7 @@ SPRING = {
         ({C: SHOP[C].replace("  post:", "  post:  # momlint: ignore[MOM854]")}, [RENAME], f"error {C}"),
     ],
 )
+@pytest.mark.sample(14)
 def test_a_name_or_a_password_in_compose(files, edits, expected):
     assert outcome(SHOP | files, *edits) == expected
 
@@ -151,6 +152,7 @@ TARGET = SERVICE, "targetPort: 4222", "targetPort: 4333"
         ([(POD, "replicas: 1", "replicas: 0")], f"error {POD}"),
     ],
 )
+@pytest.mark.sample(14)
 def test_a_kubernetes_service(image, edits, expected):
     files = {
         POD: workload("bus", image, ports=[4222]),

@@ -157,6 +157,7 @@ def accept_each(report):
 
 
 @pytest.mark.parametrize(("before", "after", "code"), LOSSES.values(), ids=LOSSES)
+@pytest.mark.sample(5)
 def test_a_loss_is_an_error_until_the_help_is_followed(before, after, code):
     report = check_change(before, after)
     assert {finding.code for finding in errors_in(report)} == {code}

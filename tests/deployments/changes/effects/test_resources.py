@@ -150,6 +150,7 @@ CASES = {
 
 
 @pytest.mark.parametrize(("old", "new", "effect"), CASES.values(), ids=CASES)
+@pytest.mark.sample(34)
 def test_the_effect_of_an_edit(tmp_path, old, new, effect):
     assert [change.effect for change in compared(tmp_path, old, new).changes] == effect.split()
 

@@ -62,6 +62,7 @@ def test_the_comparison_notices_missing_and_false_findings(tmp_path: Path, monke
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("seed", "engine"), [*product(seeds(8), ["graph"]), *product(seeds(1), [None])])
+@pytest.mark.sample(3)
 def test_the_report_agrees_with_the_walker(seed: int, engine: str | None, tmp_path: Path) -> None:
     deployment, expected = generated(seed)
     assert not disagreements(deployment, expected, tmp_path, engine)

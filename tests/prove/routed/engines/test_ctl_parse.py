@@ -339,6 +339,7 @@ def test_a_quoted_name_is_a_value() -> None:
     ["(" * 5000 + "TRUE" + ")" * 5000, "!" * 20_000 + "TRUE", "AF " * 5000 + "TRUE", "TRUE -> " * 5000 + "TRUE",
      "TRUE & " * 5000 + "TRUE", "loc in " * 3000 + "1", "loc in {" + "1, " * 50_000 + "2}"],
 )  # fmt: skip
+@pytest.mark.sample(3)
 def test_huge_formulas_do_not_crash(content: str) -> None:
     decide_spec(OVERLAY, NAMES, content, "ctl")
 

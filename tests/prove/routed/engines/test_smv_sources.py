@@ -182,6 +182,7 @@ SMALL_EXAMPLES = [path for path in EXAMPLES.rglob("*.yaml") if path.parent.name 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("path", sorted(str(path.relative_to(EXAMPLES)) for path in SMALL_EXAMPLES))
+@pytest.mark.sample(9)
 def test_nusmv_reads_every_example(path: str) -> None:
     """NuSMV's verdicts on each rendered example match the graph engine, the SMT engine and the CTL checker."""
     source = read_source((EXAMPLES / path).read_bytes(), str(EXAMPLES / path))

@@ -39,6 +39,7 @@ def findings(text: str, engine: str = "auto") -> list[str]:
 @pytest.mark.parametrize("engine", ["auto", "graph", "smt", "nusmv"])
 @pytest.mark.parametrize("path", CASES, ids=lambda path: path.stem)
 @pytest.mark.slow
+@pytest.mark.sample(15)
 def test_case_has_the_expected_findings(path: Path, engine: str) -> None:
     if engine == "nusmv":
         nusmv()

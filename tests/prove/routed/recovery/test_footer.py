@@ -49,6 +49,7 @@ OPTIONS = [
 
 @pytest.mark.parametrize("options", OPTIONS, ids=str)
 @pytest.mark.parametrize("rows", [0, 1, 40, 3000])
+@pytest.mark.sample(11)
 def test_sizes_agree_with_pyarrow(options: dict[str, object], rows: int, tmp_path: Path) -> None:
     path = tmp_path / "t.parquet"
     pq.write_table(table(rows), path, **options)

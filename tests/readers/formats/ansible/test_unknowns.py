@@ -67,6 +67,7 @@ PROVED = {
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(1))
 @pytest.mark.parametrize("place", PLACES)
+@pytest.mark.sample(5)
 def test_an_unlisted_name_decides_only_on_the_path_to_a_link(place, seed):
     name = unlisted_name(Random(seed))
     assert_decides(PROVED, role_files("relay", place, name))

@@ -77,6 +77,7 @@ def test_every_supported_version_is_recorded():
 @pytest.mark.slow
 @pytest.mark.usefixtures("repository")
 @pytest.mark.parametrize("record", RECORDS, ids=lambda record: f"{record['chart']}-{record['version']}")
+@pytest.mark.sample(39)
 def test_a_release_has_the_workloads_that_helm_renders(record):
     project = derived(record)
     services = {service.name: service for service in project.services}

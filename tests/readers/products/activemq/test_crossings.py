@@ -90,6 +90,7 @@ def test_a_custom_plugin_is_a_gap():
     [(1, False, "b", True), (1, True, "b", False), (1, False, "c", False), (2, False, "c", True)],
 )
 @pytest.mark.slow
+@pytest.mark.sample(4)
 def test_a_consumer_is_demand_in_a_network(name, manifest, ttl, is_excluded, last, loops):
     excluded = [name.removeprefix("topic://")] * is_excluded
     first, second = (connector(peer, f'networkTTL="{ttl}"', excluded=excluded) for peer in "bc")

@@ -148,6 +148,7 @@ BACKUP = "<ha-policy><replication><backup/></replication></ha-policy>"
     ids=lambda value: value if value and len(value) < 20 else "",
 )
 @pytest.mark.slow
+@pytest.mark.sample(14)
 def test_round_trip_through_one_broker(config, target, source, expected):
     assert result(round_trip(f"a {target}", f"a {source}"), a=config) == expected
 

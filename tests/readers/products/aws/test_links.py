@@ -210,6 +210,7 @@ def assert_verdict(deployment, form, expected):
 
 @pytest.mark.parametrize("form", FORMATS)
 @pytest.mark.parametrize("name", CASES)
+@pytest.mark.sample(19)
 def test_every_format_gives_the_verdict(name, form):
     (build, expected), deployment = CASES[name], Deployment()
     build(deployment)

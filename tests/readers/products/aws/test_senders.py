@@ -299,6 +299,7 @@ def files_of(name, form):
 
 @pytest.mark.parametrize("form", FORMATS)
 @pytest.mark.parametrize("name", CASES)
+@pytest.mark.sample(52)
 def test_every_format_gives_the_verdict(name, form):
     write(files_of(name, form))
     report, expected = check(), CASES[name][1]

@@ -66,12 +66,14 @@ def assert_like_an_application(application, mirrors, dialling, reason):
 
 
 @pytest.mark.parametrize("name", IN_COMPOSE)
+@pytest.mark.sample(6)
 def test_a_mirror_in_compose_gets_the_finding_of_an_application(name):
     mirrors = (sites.dedicated_mirror, sites.legacy_mirror, sites.connect_worker)
     assert_like_an_application(sites.compose_application, mirrors, *IN_COMPOSE[name])
 
 
 @pytest.mark.parametrize("name", IN_KUBERNETES)
+@pytest.mark.sample(4)
 def test_a_mirror_of_strimzi_gets_the_finding_of_an_application(name):
     mirrors = (sites.strimzi_mirror, sites.strimzi_target, sites.strimzi_connector, sites.strimzi_legacy)
     assert_like_an_application(sites.pod_application, mirrors, *IN_KUBERNETES[name])

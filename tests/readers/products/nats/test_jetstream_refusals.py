@@ -25,6 +25,7 @@ from tests.support.repositories import check, codes, write
 
 
 @pytest.mark.parametrize(("case", "form"), [*product(CASES, FORMS), *product(SHORT_WINDOWS, ["json"])])
+@pytest.mark.sample(27)
 def test_a_refused_stream_is_an_error(case, form, tmp_path):
     servers, streams, reason = (CASES | SHORT_WINDOWS)[case]
     write(deployment(servers, [(f"{login_for(servers)}n1", config) for config in streams], form), tmp_path)

@@ -130,6 +130,7 @@ def test_naive_wraparound_example() -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("brokers", [False, True])
 @pytest.mark.parametrize("links", [PATH, TRIANGLE, SQUARE], ids=["path", "triangle", "square"])
+@pytest.mark.sample(3)
 def test_small_networks_converge(links: tuple[tuple[int, int], ...], brokers: bool) -> None:
     assert explored(world(links, brokers=brokers)) == {}
 
