@@ -74,6 +74,17 @@ def test_no_function_writes_into_a_record_that_it_was_given() -> None:
 
 
 @pytest.mark.slow
+def test_no_search_builds_a_finding() -> None:
+    """A search returns a violation, and ``rules/`` words it."""
+    trees = source_trees("prove", "solvers", "model/bridged", "model/routed")
+    assert "prove/routed/graph/engine.py" in trees
+    imported = {
+        module: {node.name for node in ast.walk(tree) if isinstance(node, ast.alias)} for module, tree in trees.items()
+    }
+    assert [module for module, names in imported.items() if names & {"Draft", "RelatedDraft", "Finding"}] == []
+
+
+@pytest.mark.slow
 def test_each_builder_and_cache_is_a_class() -> None:
     trees = source_trees(*PROVING_PACKAGES, "model/bridged", "model/routed").values()
     assert BUILDERS_AND_CACHES.keys() <= {
