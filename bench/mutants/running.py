@@ -25,7 +25,7 @@ _ALONE_SECONDS = 1.5
 #: A test hangs if it takes this multiple of its recorded CPU time, and the margin for imports.
 _HANG_FACTOR = 4
 _HANG_MARGIN_SECONDS = 6
-#: The parent checks these files, so that no child imports the analysers.
+#: The parent checks these files, so that no child imports the prover.
 _WARM_UP = [
     f"momlint: 1\nbrokers: [a, b, c]\nlinks: [[a, b], [b, c]]\nrouting: {routing}\n"
     "topics: {t: {publishers: [a], subscribers: [c]}}\nfailures: {tolerate: single-link}\n"

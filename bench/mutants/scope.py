@@ -10,54 +10,29 @@ class Scope(NamedTuple):
     tests: list[str]
 
 
-_BRIDGED = [
-    "affected_topics",
-    "deliveries/confirming",
-    "failure_search/ahead",
-    "failure_search/listing",
-    "failure_search/queries",
-    "failure_search/screening",
-    "failure_search/suspects",
-    "failure_search/twin_failures",
-    "fault_tolerance/bases",
-    "fault_tolerance/branches",
-    "fault_tolerance/outages",
-    "fault_tolerance/receivers",
-    "fault_tolerance/sampling",
-    "fault_tolerance/screened_colours",
-    "fault_tolerance/screened_levels",
-    "fault_tolerance/single_failures",
-    "fault_tolerance/violation_search",
-    "model/leaves",
-    "model/meshes",
-    "model/ports",
-    "model/traits",
-    "model/twin_edges",
-    "propagation/last_hop",
-    "propagation/signatures",
-    "propagation/probing",
-    "propagation/pruning",
-    "propagation/reduction",
-    "propagation/region_search",
-    "requirement_keys",
-    "specifications/spare_twins",
-    "specifications/stand_ins",
-]
-_ROUTED = [
-    "checks/find_cut_beyond_uplink",
-    "levels",
-    "listed_failures",
-    "overlay/dead_ends",
-    "overlay/entries_used",
-    "specs/twin_destinations",
-]
-
 _REDUCTIONS = [
-    *(f"momlint/analysers/bridged/{name}.py" for name in _BRIDGED),
-    *(f"momlint/analysers/routed/{name}.py" for name in _ROUTED),
     "momlint/checking/advice/trials.py",
+    "momlint/model/bridged/families.py",
+    "momlint/model/bridged/leaves.py",
+    "momlint/model/routed/tables.py",
+    "momlint/prove/bridged/deliveries/routes.py",
+    "momlint/prove/bridged/deliveries/subscriptions.py",
+    "momlint/prove/bridged/failures/colours.py",
+    "momlint/prove/bridged/failures/screening.py",
+    "momlint/prove/bridged/failures/single_failures.py",
+    "momlint/prove/bridged/failures/survival.py",
+    "momlint/prove/bridged/failures/tolerated_failures.py",
+    "momlint/prove/bridged/loops/shards.py",
+    "momlint/prove/bridged/reductions/regions.py",
+    "momlint/prove/bridged/reductions/samples.py",
+    "momlint/prove/bridged/reductions/topics.py",
+    "momlint/prove/bridged/specifications/fleets.py",
+    "momlint/prove/routed/graph/cuts.py",
+    "momlint/prove/routed/listed_failures.py",
+    "momlint/prove/routed/specifications/tolerated.py",
+    "momlint/prove/routed/tolerance.py",
+    "momlint/rules/routed/service_levels.py",
 ]
-
 _TESTS_OF_REDUCTIONS = [
     "tests/prove/bridged/requirements/test_screening.py",
     "tests/prove/bridged/requirements/test_skipped_work.py",
@@ -84,11 +59,17 @@ _TESTS_OF_REDUCTIONS = [
     "tests/reference/test_routed_twins.py",
 ]
 
-_CLASSES = (
-    "anchors blocks catalogue check combining conditions index members partition proofs rows samples signatures slices "
-    "table_files tallies units versions"
-)
-_BACKLOG_SUMS = "answers/backlog_sums storage/loads storage/overflows storage/queues storage/subscriber_backlogs"
+_TABLES = [
+    "momlint/answers/bridged/stores.py",
+    "momlint/checking/large_tables/check.py",
+    "momlint/checking/large_tables/classes.py",
+    "momlint/checking/large_tables/rows.py",
+    "momlint/checking/large_tables/samples.py",
+    "momlint/checking/large_tables/slices.py",
+    "momlint/prove/bridged/durability/backlogs.py",
+    "momlint/prove/bridged/durability/loads.py",
+    "momlint/prove/bridged/durability/queues.py",
+]
 _TESTS_OF_TABLES = [
     "tests/prove/bridged/backlogs/test_commands.py",
     "tests/prove/bridged/backlogs/test_files.py",
@@ -105,11 +86,5 @@ _TESTS_OF_TABLES = [
 
 SCOPES = {
     "reductions": Scope(_REDUCTIONS, _TESTS_OF_REDUCTIONS),
-    "tables": Scope(
-        [
-            *(f"momlint/lint/classes/{name}.py" for name in _CLASSES.split()),
-            *(f"momlint/analysers/bridged/{name}.py" for name in _BACKLOG_SUMS.split()),
-        ],
-        _TESTS_OF_TABLES,
-    ),
+    "tables": Scope(_TABLES, _TESTS_OF_TABLES),
 }

@@ -1,9 +1,10 @@
-"""Every program in ``bench/`` imports."""
+"""Every program in ``bench/`` imports, and the files that it lists exist."""
 
 from importlib import import_module
 
 import pytest
 
+from bench.mutants.scope import SCOPES
 from tests.support.paths import CHECKOUT
 
 PROGRAMS = sorted(
@@ -21,3 +22,8 @@ def test_both_kinds_of_program_are_found():
 @pytest.mark.parametrize("name", PROGRAMS)
 def test_a_program_imports_and_states_its_method(name):
     assert import_module(name).__doc__
+
+
+def test_the_files_of_the_mutation_run_exist():
+    files = [file for scope in SCOPES.values() for file in (*scope.modules, *scope.tests)]
+    assert [file for file in files if not (CHECKOUT / file).exists()] == []
