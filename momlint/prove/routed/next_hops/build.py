@@ -493,10 +493,10 @@ class _HubRoutes:
 
         base_hop, base_row = entries.hop[-1], entries.row[-1]
         overlay.base[edge, self._core], overlay.base_row[edge, self._core] = base_hop, base_row
-        state, position = marked((entries.hop != base_hop) | (entries.row != base_row))
-        self._keys.append(overlay.keys.pack(states[state], edge, self._core[position]))
-        self._hops.append(entries.hop[state, position])
-        self._rows.append(entries.row[state, position])
+        state, column = marked((entries.hop != base_hop) | (entries.row != base_row))
+        self._keys.append(overlay.keys.pack(states[state], edge, self._core[column]))
+        self._hops.append(entries.hop[state, column])
+        self._rows.append(entries.row[state, column])
 
     def _differing_states(self, edge: int, hub: NDArray[np.int32]) -> NDArray[np.int64]:
         """Return the colours in which the entries for an edge may differ from the base, and then the base."""
