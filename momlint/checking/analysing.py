@@ -102,6 +102,7 @@ def analyse_topologies(
             if other.file not in result.sources:
                 result.sources[other.file] = other.lines
             collect_suppressions(result, other, options)
+        # The helpers append to `result`. The end of the loop moves this topology's findings to `by_topology`.
         first_finding, first_requirement = len(result.findings), len(result.proof.requirements)
         entries = RowEntries(loaded, result.suppressions)
         for problem in loaded.problems:
@@ -218,6 +219,7 @@ def _add_empty_promises(result: FileResult, loaded: LoadedTopology, options: Opt
 
 
 def _add_analysis(result: FileResult, loaded: LoadedTopology, analysis: Analysis, options: Options) -> Outcome:
+    """Add the findings and the proof of one analyser to `result`, and return its outcome."""
     assert loaded.topology is not None
     names = loaded.topology.names
     drafts = [*map(names.in_finding, analysis.drafts())]
@@ -269,6 +271,7 @@ def _reported_drafts(
 
 
 def _with_rows(loaded: LoadedTopology, drafts: list[Draft]) -> Iterable[Draft]:
+    """Add the rows of tables as evidence to the drafts, if the topology has tables."""
     if not (drafts and loaded.topology and loaded.has_tables):
         return drafts
     from momlint.model.topology.row_evidence import RowEvidence

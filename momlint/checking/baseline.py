@@ -51,7 +51,11 @@ def apply_baseline(
 
 
 class _Matcher:
-    """Hands out the entries of a baseline. `left` counts those that no finding has taken."""
+    """Hands out the entries of a baseline. `left` counts those that no finding has taken.
+
+    The methods use up entries, so `apply_baseline` runs each kind of match for all findings before a looser one.
+    `key[:2]` is the file and the code of a key, and `key[2]` is its JSON text or digest.
+    """
 
     def __init__(self, report: Report, baseline: Baseline, names: Mapping[str, FormerNames]) -> None:
         self.report, self.baseline, self.names = report, baseline, names
@@ -106,6 +110,7 @@ class _Matcher:
         return finding
 
     def own_keys(self, finding: Finding) -> Iterator[Key]:
+        """Yield the keys of a finding as it is, with its secrets masked, and as a report prints it."""
         yield from self.baseline.keys(finding.file, finding)
         yield from self.baseline.keys(finding.file, mask_finding(finding, self.report.sources))
         yield from self.baseline.keys(finding.file, as_printed(finding, self.report.sources))

@@ -3,6 +3,9 @@
 For example, a bridge that dials the wrong port cannot connect. Its link stays in the topology, because repairing it
 could close a loop. `WorkingLinks.without` returns the topology in which that link forwards nothing, so that a caller
 can check what is delivered today.
+
+A *part* is what one fault affects, such as a link, one address of a link, or a whole broker. A *node* is a broker of
+the topology, by its id. It may stand for a cluster of configured brokers.
 """
 
 from __future__ import annotations
@@ -117,6 +120,7 @@ class WorkingLinks:
 
     @cached_property
     def _distances(self) -> dict[int, int]:
+        """Map the index of each reachable broker to its fewest hops from any publisher."""
         heads: dict[int, list[int]] = defaultdict(list)
         for link in self._topology.links:
             heads[link.tail].append(link.head)

@@ -116,6 +116,7 @@ def merge(results: Iterable[FileResult], options: Options) -> Report:
     report.idle_rules = [
         policy.code for policy in options.policies if options.selects(policy.code) and policy.code not in matched_rules
     ]
+    # An input error has ended the check of these files, so their unused comments and baseline entries may be needed.
     unsearched = {file for result in checked if result.is_stopped for file in result.sources}
     kept = apply_suppressions(findings, FindingFilter(options, suppressions), unsearched)
     kept.sort(key=lambda finding: finding.sort_key)
@@ -232,7 +233,7 @@ def _verdict_of(result: FileResult, accepted: set[Finding], *, has_links: bool) 
         proof = replace(proof, assumed={**proof.assumed, "bound-objects": 0})
     findings = []
     for finding in result.findings:
-        if finding.meaning.is_acceptable and finding in accepted:
+        if finding.meaning.is_acceptable and finding in accepted:  # It becomes an assumption of the proof.
             proof = replace(proof, assumed={**proof.assumed, finding.meaning.accepted_as: 0})
         else:
             findings.append(finding)
@@ -352,6 +353,7 @@ def deployment_states(named: Sequence[NamedResult]) -> tuple[DeploymentState, ..
 
 def count_services_once(proof: Proof, results: Sequence[FileResult]) -> None:
     """Correct the total `proof`, so that a service counts once even if several variants of its project have it."""
+    # The key is the project, the client's line or name, and which of the clients at that place it is, from 1.
     reaching: dict[tuple[Hashable, Hashable, int], ReachingClient] = {}
     services: dict[Hashable, int] = {}
     for number, result in enumerate(results):
@@ -382,6 +384,7 @@ def with_environments_merged(findings: Sequence[Finding], named: Sequence[NamedR
     for entry in named:
         for finding in entry.findings:
             owners[identity_of(finding)].add(entry.name)
+    # `affected` has the deployments of each finding in `kept`, and `first_at` has positions in both lists.
     kept: list[Finding] = []
     affected: list[set[str]] = []
     first_at: dict[Hashable, int] = {}
@@ -426,6 +429,7 @@ def exclusions(named: Sequence[NamedResult]) -> tuple[str, ...]:
             *(result.main_files or [result.file or ""]),
             *filter(None, (gap.file for gap in result.proof.gaps)),
         ):
+            # Exclude the outermost folder that no complete deployment needs, or else the file itself.
             paths = [*_paths_to(file)]
             path = next((path for path in paths if path not in needed), None)
             if path is None or path.startswith(os.pardir):

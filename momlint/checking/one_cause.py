@@ -38,6 +38,7 @@ _MAX_RELATED_REPEATS: Final = 5
 _MAX_REPEATED_NAMES: Final = 5
 _IP_ADDRESS: Final = re.compile(r"\d+(?:\.\d+){3}")
 
+#: A *hop* is a link, or the connection of a client. A finding about one that does not work doubts such a property.
 _OF_HOPS: Final = frozenset({Property.LINKS, Property.CLIENT_ACCESS})
 _MISSPELT_KEY: Final = "unknown-setting-ignored"
 _UNUSABLE_LOGIN: Final = "login-fits-no-listener"
@@ -114,9 +115,14 @@ def _merged_notes(note: Finding, others: Sequence[Finding]) -> Finding:
 
 
 def with_consequences_merged(findings: Sequence[Finding]) -> list[Finding]:
-    """Return one finding for each cause, in the same order. Its `repeats` holds the others."""
+    """Return one finding for each cause, in the same order. Its `repeats` holds the others.
+
+    `causes` has a key for each finding, and findings with equal keys merge. The ``_join_at_`` functions change that
+    list in place: they give a consequence the key of its cause.
+    """
     causes = [_cause_key(finding, position) for position, finding in enumerate(findings)]
     _join_at_listeners(findings, causes)
+    # The key of the broken link or client at each location. An undelivered message at that location takes it.
     faults: dict[tuple[str, Span], Hashable] = {}
     for finding, cause in zip(findings, causes, strict=True):
         if _stops_hop(finding):
@@ -230,7 +236,7 @@ def _add_lost_tolerance(groups: dict[Hashable, list[int]], findings: Sequence[Fi
             for position in untolerated:
                 finding = findings[position]
                 if finding.concerns and finding.concerns <= failed and _publisher(finding) in publishers:
-                    members.extend(groups.pop(position, ()))
+                    members.extend(groups.pop(position, ()))  # The key of a lone finding is its position.
 
 
 def _publisher(finding: Finding) -> str | None:
@@ -238,7 +244,7 @@ def _publisher(finding: Finding) -> str | None:
 
 
 def _cause_key(finding: Finding, position: int) -> Hashable:
-    """Return a key that is equal for the findings of one wrong setting."""
+    """Return a key that is equal for the findings of one wrong setting. Any other finding gets its own `position`."""
     if finding.is_at_cause:
         return finding.file, finding.span
     if finding.reason == "client-refused":  # Several clients can share one setting.

@@ -65,6 +65,7 @@ class Options:
     max_bytes: int = MAX_MEGABYTES * MEGABYTE
     baseline: Baseline = field(default_factory=Baseline)
     severities: tuple[tuple[str, str], ...] = ()
+    #: The limits of bounded checks, as in `Request`.
     bound: tuple[tuple[str, int], ...] = ()
     stdin_name: str = STDIN
     policies: tuple[CustomRule, ...] = ()
@@ -106,6 +107,7 @@ class Options:
     only_keys: frozenset[str] | None = None
     #: A table of topics or filters with this many rows is checked by class, in slices; see `large_tables`.
     rows_for_classes: int | None = LARGE_ROWS
+    #: The most topics in one slice, besides those that every slice has.
     units_per_slice: int = 2_000
 
     def workspace(self, contents: Mapping[str, bytes] | None = None) -> Workspace:
@@ -178,6 +180,7 @@ class Options:
     def selects(self, selector: str) -> bool:
         """Return whether a rule or kind is enabled. Internal errors are always reported."""
         code = selector.partition("/")[0]
+        # MOM816 was split from MOM814; see `covers`.
         ignore = (*self.ignore, "MOM816") if "MOM814" in self.ignore and code not in self.select else self.ignore
         return code == OWN_FAULT or is_selected(selector, self.select, ignore)
 

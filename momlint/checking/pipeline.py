@@ -92,7 +92,7 @@ def lint_units(
 ) -> Report:
     """Check the deployments and topologies that have no `stored` result.
 
-    `momlint.run.workers` gives the same report.
+    The unit ``-`` is standard input, whose result is never stored. `momlint.run.workers` gives the same report.
     """
     results = [stored.get(unit) if stored and unit != "-" else None for unit in units]
     missing = [number for number, result in enumerate(results) if result is None]
@@ -101,6 +101,7 @@ def lint_units(
         for number in missing
         if units[number] != "-"
     ]
+    # `outcomes` follows the order of `missing`, but has no item for standard input.
     with closing(spread(checks)) as outcomes:
         for number in missing:
             unit = units[number]
@@ -132,6 +133,7 @@ def run_pipeline(unit: Unit, options: Options, services: FleetServices = ALONE) 
 
 
 def _run_stages(unit: Unit, options: Options, services: FleetServices) -> FileResult:
+    """Check a unit. If reading meets a large table, start again and check the file by class."""
     try:
         with stopping_at(options.rows_for_classes if isinstance(unit, str) else None):
             opened = open_input(unit, options, services)
@@ -187,7 +189,7 @@ def _adjust(result: FileResult, opened: Opened, options: Options, services: Flee
     # The search for corrections skips the findings that have a cause. An unfinished merge outranks every other cause.
     passes = find_root_causes, deployment.find_causes, lead_to_corrections, lead_to_conflict_markers
     result = apply((*passes, offer_allowing_duplicates), result, opened, options, services)
-    # A finding is new only if no final location has it.
+    # This pass adds the findings that the result lacks. It compares locations, so it must follow every move.
     check = partial(analyse_and_adjust, options=options, services=services)
     return with_understanding(deployment.add_concealed_findings(result, opened, check), opened)
 
@@ -260,7 +262,7 @@ def _lint_by_topic_class(file: str, options: Options, services: FleetServices) -
 
 
 def has_root_causes(opened: Opened) -> bool:
-    """Return whether the input is a single topology without broker configuration."""
+    """Return whether the search for root causes supports an input: a single topology without broker configuration."""
     if opened.deployment is not None or opened.wanted or len(opened.topologies) != 1:
         return False
     loaded = opened.topologies[0]

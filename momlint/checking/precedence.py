@@ -83,6 +83,7 @@ def _is_superseded(superseding: Iterable[tuple[frozenset[str], set[Subject]]], s
 
 
 def _remainder(draft: Draft, is_superseded: Callable[[Subject], bool]) -> Draft | None:
+    """Return what is left of a draft, or None. Each item of `Draft.about` has all the names of one subject."""
     if draft.without is not None:
         return draft.without(is_superseded)
     if draft.about and all(any(map(is_superseded, names)) for names in draft.about):

@@ -8,6 +8,12 @@ and each one that then fails gets an error (MOM803).
 `with_entry_routes` gives a finding about whole entries their routes and filters, so that a baseline accepts only those.
 Suppose that a store loses the acknowledged messages of ``orders``. The check lists no routes, because the fault affects
 them all. If the entry gains a subscriber, or its ``topic`` becomes ``orders/#``, the finding has grown all the same.
+
+The functions fill two fields of a finding:
+
+- `Finding.concerns` is for the verdict. An empty set means that the finding affects no entry. None means that its
+  entries are unknown, so its doubts apply to all of them.
+- `Finding.faults` is for the baseline. It lists the topics and routes that the finding stands for.
 """
 
 from __future__ import annotations
@@ -73,6 +79,7 @@ def with_concerns(
         return concerned
     search = _BrokenLinkSearch(loaded, links, requirements, selection)
     causes = search.causes({index: concerned[index] for index in about_links})
+    # The links of these findings are known, so each concerns only the entries that `blame` gives it below.
     for cause in causes:
         concerned[cause.position] = replace(cause.finding, concerns=frozenset())
     broken_parts = [part for cause in causes if _is_broken(cause) for part in cause.parts]
@@ -92,7 +99,7 @@ def with_concerns(
 
 
 class _Cause(NamedTuple):
-    """A finding about some links. `position` is its index among the findings."""
+    """A finding about links. `position` is its index among the findings, and `parts` are what it says is faulty."""
 
     position: int
     finding: Finding
@@ -220,7 +227,11 @@ def _with_refusals(findings: list[Finding]) -> list[Finding]:
 
 
 class _BrokenLinkSearch:
-    """Finds the requirements that fail without the faulty links, and the finding to blame for each."""
+    """Finds the requirements that fail without the faulty links, and the finding to blame for each.
+
+    Call `causes`, and pass its result to `blame`. Suppose that a requirement holds without the links of the first two
+    causes, and fails without those of the first three. A binary search finds that out, and blames the third.
+    """
 
     def __init__(
         self,
@@ -270,6 +281,7 @@ class _BrokenLinkSearch:
             for suspects, lost in self._bisect(causes, broken, len(causes), lost_too - failed):
                 yield suspects, lost, False
             failed |= lost_too
+        # Any faulty connection may be a part of a link that stands for a chain of connections.
         if causes and (chained := self._links.chained):
             unsure = unsure.union(*self._recheck(causes, chained)) - failed
         if unsure:
@@ -420,7 +432,7 @@ def _routes(topology: Topology, topic: Topic, client: object, *, forbids: bool) 
         subscribers = [str(client)]
     elif client in publishers:
         publishers = [str(client)]
-    everyone = (1 << len(publishers)) - 1
+    everyone = (1 << len(publishers)) - 1  # Bit `n` stands for `publishers[n]`.
     for subscriber in subscribers:
         yield DetailedRoutes(RouteSet(topic.name, subscriber, everyone, publishers))
 

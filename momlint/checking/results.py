@@ -217,7 +217,10 @@ def make_finding(
 
 
 def moved(finding: Finding, location: tuple[str, Span], old_label: str | None = None) -> Finding:
-    """Return a finding at another location. Its own becomes its anchor and its first related location."""
+    """Return a finding at another location. The old one becomes its first related location.
+
+    Unless the finding has moved before, the old location also becomes its *anchor*, which identifies it in baselines.
+    """
     origin = Related(finding.file, finding.labelled_span, finding.label if old_label is None else old_label)
     file, span = location
     return replace(finding, file=file, span=span, anchor=finding.stable_location, related=(origin, *finding.related))

@@ -30,7 +30,9 @@ def units_of(
 ) -> list[Unit]:
     """Return the topology files among `files`, then the deployments. `known` has kinds from discovery.
 
-    A file with ``deployment`` becomes the deployments that it names. `supplements` also adds the remainders.
+    A file with ``deployment`` becomes the deployments that it names. `supplements` also adds the second checks of
+    their brokers (see `momlint.model.units.Deployment.is_supplement`).
+
     If time runs out, no file is checked apart from the brokers that it may be linked to: one unit stands for all.
     """
 
@@ -71,6 +73,7 @@ def _files_of_topology(topology: str, workspace: Workspace) -> list[str]:
     """Return a topology file with its includes, rows, broker configuration files and recovery tables."""
     files = [topology]
     data = b"" if topology == STDIN else as_utf8(workspace.topology_access(topology).read(topology))
+    # Only a file with one of these words can name another, so the rest need no parsing.
     if any(key in data for key in (b"include", b"config", b"recovery")) or _TABLE_NAME.search(data):
         from momlint.checking.reading import preview_topology  # The hook loads no parser if no changed file matters.
 

@@ -42,6 +42,17 @@ A stated requirement that does not hold fails the run:
   code 3.
 - The user accepts any of these findings by hiding it, or by giving it a severity. That changes no verdict, and accepts
   no other requirement.
+
+The module has three parts, in this order: the states of one input (`decide`), the verdict of the run (`combine` and
+`as_reported`), and the effect of a requirement on the severities and the exit code (from `has_requirements` on).
+
+| Name | Meaning |
+|---|---|
+| `REQUIRED` | The properties that an entry of ``topics`` can require. `STATED` adds others that a file can state |
+| `Finding.concerns` | The entries that a finding is about. With None, its doubts apply to all, and its copies to none |
+| `Meaning.doubts` | The properties that may be false because of a finding |
+| `Finding.doubts` | The reasons why the finding itself may be untrue |
+| `abridged` | The requirements, with one record for each *folded* group of a large table (`momlint.findings.folded`) |
 """
 
 from __future__ import annotations
@@ -182,6 +193,7 @@ def _doubted(finding: Finding, proof: Proof) -> set[Property]:
     doubts = set(finding.meaning.doubts)
     if Property.DELIVERY in doubts:
         doubts |= _NEED_DELIVERY
+    # The finding concerns no entry, but it could still concern a listed subscription, which has none.
     if finding.concerns == frozenset() and not proof.with_subscriptions:
         doubts -= REQUIRED
     return doubts & {*proof.checked, Property.LINKS}
@@ -191,6 +203,7 @@ def _states_of_requirements(proof: Proof, summary: Summary, findings: Sequence[F
     """Return the state of each entry of ``topics``. Folded ones stay folded if they all hold."""
     requirements = proof.requirements
     if isinstance(requirements, Folded):
+        # One record decides a whole group, unless a finding concerns one of its members.
         single = {entry.id for entry in requirements.single}
         if all(single.issuperset(finding.concerns or ()) for finding in findings):
             states = [*_requirement_states(abridged(requirements), proof, summary, findings)]
@@ -202,11 +215,16 @@ def _states_of_requirements(proof: Proof, summary: Summary, findings: Sequence[F
 def _requirement_states(
     requirements: Sequence[CheckedRequirement], proof: Proof, summary: Summary, findings: Sequence[Finding]
 ) -> Iterator[RequirementState]:
+    """Yield the state of each requirement.
+
+    The first of these that applies decides: a refutation, an input error, a doubt, a limit of the check, a gap, and
+    the lack of a check. A loop or a duplicate is weighed afterwards, and `without_copies` keeps the state before that.
+    """
     if not requirements:
         return
     about: dict[RequirementId, list[Finding]] = defaultdict(list)
     by_code: dict[str, list[Finding]] = defaultdict(list)
-    general: list[Finding] = []
+    general: list[Finding] = []  # These name no requirement, and so put all of them in doubt.
     for finding in findings:
         by_code[finding.code].append(finding)
         for id_ in finding.concerns or ():
@@ -227,13 +245,15 @@ def _requirement_states(
             # One finding stands for all the requirements that have the same cause.
             refuting = [finding for code in sorted(entry.violated) for finding in by_code[code]]
         doubting = [finding for finding in (*own, *general) if _may_affect(finding, entry)]
+        # A finding that the user could accept must not conceal that the entry is undecided or unchecked. The exception
+        # is one that exempts some of the entry's routes, because it fails the entry.
         is_cut = is_known and any(finding.meaning.fails_unless_accepted for finding in own)
         if (entry.undecided or entry.unchecked or depends_on_gap) and not is_cut:
             doubting = [finding for finding in doubting if not finding.meaning.is_acceptable]
         duplicates = [finding for finding in own if finding.meaning.is_about_repeats and finding.meaning.refutes]
         if is_violated and not refuting and entry.unchecked:
             is_violated = False  # The finding was withdrawn, because the unread part may repair the route.
-        if refuting and all(finding.doubts for finding in refuting):
+        if refuting and all(finding.doubts for finding in refuting):  # Each refutation may itself be untrue.
             state, reason, evidence = State.DOUBTED, _reason(refuting, by_code), _evidence(refuting)
         elif refuting or is_violated:
             state, reason, evidence = State.FAILS, _reason(refuting, by_code), _evidence(refuting)
@@ -514,6 +534,7 @@ def has_open_requirement(
 
 
 def _is_open(result: FileResult, verdict: Verdict, is_accepted: Callable[[Finding], bool], options: Options) -> bool:
+    """Return whether one input has an open requirement. An *obstacle* is a guess or a gap that prevents its proof."""
     if not result.proof.states_requirements:
         return False
     states = {entry.state for entry in abridged(verdict.requirements)}
@@ -530,6 +551,7 @@ def _is_open(result: FileResult, verdict: Verdict, is_accepted: Callable[[Findin
     errors = [finding for finding in result.findings if finding.severity is Severity.ERROR]
     if options.select or not all(map(is_accepted, (*errors, *breaking))):
         return False
+    # Only accepted findings remain. The input is open unless they can explain every unchecked requirement.
     accepted = [finding for finding in result.findings if finding.meaning.affects_verdict and is_accepted(finding)]
     reasons = [*breaking, *obstacles, *errors, *accepted]
     unchecked = [entry for entry in abridged(verdict.requirements) if entry.state is State.UNCHECKED]
@@ -539,7 +561,7 @@ def _is_open(result: FileResult, verdict: Verdict, is_accepted: Callable[[Findin
 def _may_explain_all(findings: Iterable[Finding], unchecked: Sequence[RequirementState], verdict: Verdict) -> bool:
     """Return whether each `unchecked` requirement has one of some findings. One that names no entry may concern any."""
     keys = {entry.topic for entry in abridged(verdict.requirements)} if unchecked else set()
-    named: set[object] = set()
+    named: set[object] = set()  # It holds both the keys of entries and pairs of a file and a line.
     for finding in findings:
         own = {key for _, _, key in finding.concerns or ()}.union((finding.affected or Affected()).topics)
         own |= keys.intersection([finding.data.get("topic")])

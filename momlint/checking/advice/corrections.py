@@ -9,6 +9,9 @@ Suppose that ``sales/1`` must reach ``hub``, but the bridge has ``topic sale/# o
 The edits work on the user's text, so they apply to every packaging. The product's own reader decides what an edit
 means, and an edit can also start a link that does not exist yet. The number of trials depends only on the size of the
 input, so the same input always gives the same answer.
+
+A *switch* is a `SuggestedEdit`: a pattern for a setting, such as the direction of a bridge, with its replacement. A
+*compound* is a name of several words, such as ``edge-1``. In a pair of words, `old` is written and `new` may be meant.
 """
 
 from __future__ import annotations
@@ -74,6 +77,7 @@ _EFFORT = 10
 _MAX_TRIALS, _MAX_IN_GROUP = 120, 16
 #: What follows a word in the key of a setting.
 _REST_OF_KEY: Final = re.compile(r"""[\w.>-]*["']?\s*(?:=|:(?![\w/]))""")
+#: A word that no reader knows; see `Corrector._only_hides_word`.
 _MEANINGLESS: Final = "qzxqzx"
 
 #: A file and a line number.
@@ -90,6 +94,7 @@ _RARE = 2
 _MAX_NAMES = 40
 _EXPRESSION = re.compile(r"\{\{[^{}\n]*\}\}")
 _FROM_TO = r"\b(?:from|to): *[\"']?(?P<a>[\w./-]+)[\"']?[\s,]+(?:from|to): *[\"']?(?P<b>[\w./-]+)"
+#: The switch that swaps the ``from`` and the ``to`` of a link in a topology file.
 TOPOLOGY_SWITCHES: Final = (SuggestedEdit(_FROM_TO, {r"\g<a>": r"\g<b>", r"\g<b>": r"\g<a>"}),)
 
 
@@ -296,6 +301,7 @@ class Corrector:
         options = replace(trial_options(options), ignore=(), per_file_ignores={}, is_trial=False)
         budget = Budget(self._limit, steps=effort * _MAX_STEPS, assured=_MIN_TRIALS)
         self._trials = Trials(unit_of(opened), options, budget, effort=_EFFORT)
+        #: The input after each edit, or None if it cannot be read. The key None stands for no edit.
         self._tried: dict[NearMiss | None, EditedInput | None] = {}
         if affordable < _MIN_TRIALS or is_topology_file:
             # Reading the input again would take as long as a trial.
@@ -358,6 +364,7 @@ class Corrector:
         `at_limit` is True if a hop limit stops the message. Only a misspelling is a smaller cause than that.
         """
         before = self._trial(None) if self._limit > 1 else None
+        # If the message arrives even without an edit, a trial cannot show what an edit repairs.
         if before is None or delivers(before):
             return CorrectionSearchResult()
         harmful = CorrectionSearchResult()
@@ -450,6 +457,7 @@ def _blames_a_setting(finding: Finding) -> bool:
 
 
 def _cost(correction: Correction) -> tuple[bool, bool, int]:
+    """Return the drawbacks of a correction, the worst first. The search keeps the corrections with the lowest."""
     return bool(correction.causes), correction.changes_requirement, correction.remaining
 
 
@@ -584,6 +592,7 @@ class NearMisses:
     @cached_property
     def _rare_pairs(self) -> set[tuple[str, str]]:
         """Pair each rare word with the words that resemble it. Similar words are equal without one letter each."""
+        # For example, `sale` and `sales` both have the key `sale`, so only the words of one key are paired.
         alike: dict[str, set[str]] = defaultdict(set)
         for word in self._places:
             lower = word.lower()

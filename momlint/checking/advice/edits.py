@@ -166,6 +166,8 @@ def as_text(files: Files, edits: Edits) -> tuple[TextEdit, ...]:
 
 
 class _Patcher:
+    """Writes one `DataEdit` as a text patch. Each method that makes a patch returns None if the layout forbids it."""
+
     def __init__(self, files: Files, edit: DataEdit) -> None:
         self._files, self._file, self._edit = files, edit.file, edit
 
@@ -210,6 +212,7 @@ class _Patcher:
             if entry.alias is None and isinstance(entry.value, ScalarNode) and entry.value.text:
                 return self._replaced(entry.value.span, edit.text)
             return self._replaced(entry.span, f"{key}: {edit.text}")
+        # The children of a mapping are its keys and values in turn.
         keys, values = node.children[::2], node.children[1::2]
         merged = (value.target for value in values if isinstance(value, AliasUse))
         if any(isinstance(other, MappingNode) and other.get(key) for other in merged):
@@ -298,6 +301,7 @@ def _edited(node: Node, path: Path, edit: DataEdit) -> Node:
 
 
 def _pairs_of(node: Node) -> Iterable[tuple[ScalarNode, Node]]:
+    """Return the keys and values of a node. The short link ``[a, b]`` counts as ``{between: [a, b]}``."""
     if isinstance(node, SequenceNode):
         return [(_scalar("between", "", node), node)]
     return node.pairs() if isinstance(node, MappingNode) else ()

@@ -6,6 +6,9 @@ Suppose that 700 shops each lose their messages when ``hub-a`` fails:
   so that the search for the cause edits the nearest entries first.
 - `Graph` finds the brokers that the failure of a sample cuts off. It follows the links, and ignores their filters.
 - `Extents` counts all the routes and brokers that the failures cut off, because a finding names only one route.
+
+`Estate` holds the topology file that all of them examine. A broker is *stranded* if it is on the smaller side of a cut.
+An integer is the index of a broker or a link in the topology. An *entry* is written text, and may make many of them.
 """
 
 from __future__ import annotations
@@ -45,6 +48,7 @@ _FIRST_FAILURE_FACTOR: Final = 5
 #: An entry of ``topics`` takes about as long as this many links.
 _TOPIC_COST: Final = 20
 
+#: The name of a failure's scenario, and the sorted names of its failed elements.
 _FailureKey = tuple[str | None, tuple[str, ...]]
 
 
@@ -396,6 +400,7 @@ class _Side:
 
     @property
     def next_cost(self) -> int:
+        """Count the links followed after one more broker. A finished side gives -1, so that it ends the search."""
         return self.cost + len(self.neighbours[self.waiting[0]]) if self.waiting else -1
 
     def back_from(self, broker: int) -> list[int]:

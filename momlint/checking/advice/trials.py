@@ -402,7 +402,10 @@ def narrowing_of(result: FileResult, opened: Opened, options: Options) -> Narrow
 
 
 def _may_differ_by(elsewhere: Sequence[Finding], spurious: Sequence[Finding], part: AffectedPart) -> bool:
-    """Return whether the faults that a part lacks or adds are certain to be the same after the edit."""
+    """Return whether the faults that a part lacks or adds are certain to be the same after the edit.
+
+    `elsewhere` has the faults of the run that the unedited part lacks, and `spurious` those that only the part has.
+    """
     if any(not traits_of(fault.code).judges_filter_use for fault in elsewhere):
         return False
     if any(traits_of(fault.code).hides_no_other_topic for fault in spurious):
@@ -458,7 +461,10 @@ def is_fault(finding: Finding) -> bool:
 
 
 def _predecessors(before: Sequence[Finding], after: Sequence[Finding]) -> dict[int, int]:
-    """Map the positions of later findings to those of earlier ones. Of several with one key, the closest pair first."""
+    """Map the positions of later findings to those of earlier ones. Each earlier finding is used once.
+
+    Several findings can share a key. So those with the same message and location pair first, and then looser matches.
+    """
     likenesses: tuple[Callable[[Finding], Hashable], ...] = (
         lambda finding: (key_of(finding), finding.message, finding.stable_location),
         lambda finding: (key_of(finding), finding.message),
@@ -486,6 +492,7 @@ def _pairs(finding: Finding) -> int:
 
 
 def _budget_used(finding: Finding) -> Fraction:
+    """Return what a path takes in a finding about a limit such as ``max_latency_ms``, or else 0."""
     amounts = (Fraction(str(value)) for name, value in finding.data.items() if name.startswith("takes_"))
     return max(amounts, default=Fraction(0))
 

@@ -3,6 +3,9 @@
 ``momlint check --certificate`` calls `write_record`, and ``momlint verify`` calls `check_record`. A record is a JSON
 object that lists the topology's files with their digests. It holds three proofs for those files: ranks for loop
 freedom, paths for required delivery, and replica counts for writable stores. The checkers are in `momlint.prove`.
+
+The *model* of a record is the version of the rules that turn files into forwarding steps (`MODEL`). The proof in a
+record of another model may not fit today's steps. `check_record` may then search for a new proof, and check that one.
 """
 
 from __future__ import annotations

@@ -10,6 +10,9 @@ in their name form a *class*. A *slice* is the topology file with only some unit
 A unit counts in one slice, as often as its class has units. The network, the written entries and the *anchors*, the
 units that others depend on, are in every slice. They count once, with their worst result.
 
+In the code, a unit is an integer that `ClassIndex` gives it. Its *weight* is the number of units that it stands for:
+the size of its class in step 1, and 1 in step 2. The *repeat* of step 2 sets the earlier weight to 0.
+
 A step raises `Dependent` if the topics may affect each other. The caller then checks the file as a whole.
 """
 
@@ -70,7 +73,7 @@ def check_by_class(file: str, options: Options, services: FleetServices, check: 
     """Return the result of a file, or raise `Dependent`. `check` has the ordinary stages, which each slice passes."""
     require_plain_run(options)
     if services.catalogue is not None:
-        with suppress(NotSpread):
+        with suppress(NotSpread):  # Spark has declined the tables, so this process reads them.
             return _check_tables(services.catalogue, file, options, services, check)
     return _check_tables(Catalogue, file, options, services, check)
 
@@ -109,6 +112,7 @@ def check_classes(catalogue: ClassIndex, options: Options, services: FleetServic
     units = catalogue.expanded(faulty)
     has_findings = any(_is_fault(finding) for checked in slices for finding in checked.result.findings)
     with_causes = has_findings and not has_input_error and len(units) <= MAX_UNITS_WITH_CAUSES
+    # Without faulty units, the repeat has only the anchors. It then runs for the search for causes alone.
     if units or (with_causes and options.finds_root_causes):
         # The comparison of `--base` leaves the search for causes to the slice.
         searching = replace(options, edited_topologies=frozenset())
@@ -242,6 +246,7 @@ def combined(catalogue: ClassIndex, slices: Sequence[CheckedSlice]) -> FileResul
     error = input_error_of(slices)
     is_stopped = any(checked.result.is_stopped for checked in slices)
     first = finished[0].result
+    # The slices must agree on what they share, but only if no mistake has dropped a part of one.
     is_whole = error is None and not is_stopped and all(_is_read(checked) for checked in slices)
     sizes = {(checked.result.summary.brokers, checked.result.summary.links) for checked in finished}
     if is_whole and len(sizes) > 1:
@@ -340,16 +345,18 @@ def _findings(slices: Sequence[CheckedSlice], finished: Sequence[CheckedSlice]) 
     repeated_codes = {finding.code for checked in repeats for finding in checked.result.findings}
     refuted = _refuted_by_other_slices(finished)
     findings: list[Finding] = []
-    # The position and the slice of the first finding with each identity that concerns no unit of its own slice.
+    # The position in `findings` and the slice of the first finding with each identity.
     shared: dict[Hashable, tuple[int, CheckedSlice]] = {}
     for checked in (*repeats, *(checked for checked in slices if not checked.is_repeat)):
         for finding in checked.result.findings:
             units, identity = checked.units_of(finding), _identity(finding)
             if identity in refuted:
                 continue
+            # Its units have the weight 0, so the repeat has checked them again.
             if units and not any(checked.weights[unit] for unit in units) and finding.code in repeated_codes:
                 continue
             position, source = shared.setdefault(identity, (len(findings), checked))
+            # Each slice reports a fault of the network again, perhaps with another topic as its example.
             is_same = source is not checked and not units
             if is_same or (source is not checked and findings[position].message == finding.message):
                 findings[position] = _joined(findings[position], finding)

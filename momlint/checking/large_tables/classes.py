@@ -13,6 +13,18 @@ one of them. The *signature* of a stem says what the written filters and the pro
 - `Anchors` picks the units that must be in every check, because another unit or a written entry depends on them.
 - `Partition` divides the other units into classes. One process has a single partition, and Spark has many.
 - `merged_counts` adds up the classes of all partitions. The counts are columns, so no class needs an object.
+
+| Term | Meaning |
+|---|---|
+| Written | Stated in the topology file itself, and not by a row of a large table |
+| Listed, declared | A link *lists* a name in its filters, and an entry of ``topics`` *declares* it |
+| Wide | Having a wildcard |
+| Pattern | The rows of a unit without their stem, as bytes (see `Units.patterns`) |
+| Beginning | A state in which a prefix leaves the automaton of a filter (see `StemMatcher`) |
+| Key | The digest of a class's signature and rows. It is the same in every partition |
+
+A misspelt ``never`` (MOM834) is found by comparing the names of different units, so these must meet in one slice.
+`Anchors.suspects` and `Anchors.misspelt` find them, and they become anchors.
 """
 
 from __future__ import annotations
@@ -48,10 +60,10 @@ if TYPE_CHECKING:
 
 #: The stem of some units. A row that is not data has none.
 StemsByUnit: TypeAlias = dict[int, str | None]
-#: The signature of a stem, the pattern of its rows, and the unit itself if it is like no other.
+#: The two parts of a stem's signature, the pattern of its rows, and the unit itself if it is like no other.
 _LocalKey: TypeAlias = tuple[frozenset[int], tuple[str, ...], bytes, int | None]
 
-#: A unit on Spark is the number of its first row's table, above these bits, and that row's position.
+#: On Spark, a unit is ``table << _POSITION_BITS | position``, from the table and the position of its first row.
 _POSITION_BITS: Final = 50
 #: This bit puts the units without a stem last, as `Units` does.
 _WITHOUT_STEM: Final = 1 << 60
@@ -76,8 +88,12 @@ _State: TypeAlias = tuple[tuple[int, frozenset[int]], ...]
 class Partition:
     """All rows of some stems. The constructor raises `Dependent`.
 
-    If it `is_whole`, a unit is its number in `units`. Otherwise it is the location of its first row, which gives the
-    units of all partitions the same order.
+    A unit has two integers. Its *number* is its index in `units`, and only this partition knows it. Callers use its
+    *id*, which `_ids` has for each number. If the partition `is_whole`, the two are equal. Otherwise the id is the
+    location of the unit's first row, which gives the units of all partitions the same order.
+
+    `ClassIndex` calls `survey` first. If MOM834 needs further anchors, it calls `misspelt`, `units_named` and then
+    `classes` again.
     """
 
     def __init__(self, tables: Sequence[TableRows], names: Sequence[str], network: Network, *, is_whole: bool) -> None:
@@ -93,6 +109,7 @@ class Partition:
         self._classes = self._classified(stems, patterns)
 
     def _first_rows(self, names: Sequence[str], stems: Stems) -> Sequence[int]:
+        """Return the id of each unit. The ids ascend, so `_numbers_of` can bisect them."""
         units = self.units
         first = np.full(len(units.stems), _WITHOUT_STEM)
         for number, (rows, of_rows) in enumerate(zip(units.tables, units.of_rows, strict=True)):
@@ -118,7 +135,8 @@ class Partition:
             is_plain = stem is not None and signer.is_plain(stem)
             if stem and not is_plain and _is_filter(stem, topology.syntax):
                 self._first_filter = self._ids[unit], stem
-                return {}
+                return {}  # No class is needed, because `ClassIndex` raises `Dependent` for that filter.
+            # A reader or a rule may treat an unusual stem or a doubtful row specially, so it forms a class alone.
             own_unit = None if is_plain and unit not in alone else self._ids[unit]
             alike.setdefault((*signer.signature(stem or ""), pattern, own_unit), []).append(unit)
         classes: dict[bytes, list[int]] = {}
@@ -126,6 +144,7 @@ class Partition:
         for (beginnings, aliases, pattern, own_unit), members in alike.items():
             signature = sorted(beginnings), aliases, self._cells_of(pattern), own_unit
             key = blake2b(ascii(signature).encode(), digest_size=KEY_BYTES).digest()
+            # Two patterns share a key if their cells differ only in the spaces around them.
             classes[key] = sorted(classes[key] + members) if key in classes else members
             if filters := signer.filters_of(beginnings) & needing_anchor:
                 self._entries[key] = filters
@@ -186,7 +205,7 @@ class Partition:
             size = len(others)
             for unit, stem in self._stems_of(others[: 2 if entries else 1]).items():
                 rows.append(CountedUnit(unit, stem, key, size, entries))
-                size = 0
+                size = 0  # See `CountedUnit`.
         return ClassCounts.of(rows)
 
     def by_stem(self, weights: Mapping[int, int]) -> dict[str, tuple[int, int]]:
@@ -485,6 +504,7 @@ def merged_counts(parts: Sequence[ClassCounts]) -> tuple[Classes, dict[int, str 
     stems = np.array([*chain.from_iterable(part.stems for part in parts)], object)
     by_unit = np.argsort(units)
     entry_numbers, first_rows = np.unique(_entry_numbers(parts)[by_unit], return_index=True)
+    # `by_unit`, `anchors`, `order` and `rows` hold indices of the joined columns, and not units.
     anchors = by_unit[first_rows[entry_numbers > 0]]
 
     # This sort is stable, so the rows of a class stay in the order of their units.
@@ -492,6 +512,7 @@ def merged_counts(parts: Sequence[ClassCounts]) -> tuple[Classes, dict[int, str 
     is_new_class = np.ones(len(order), bool)
     is_new_class[1:] = (keys[order[1:]] != keys[order[:-1]]).any(axis=1)
     starts = np.flatnonzero(is_new_class)
+    # `taken` counts as 1 if the first unit of a class has become an anchor. The next row then stands for the rest.
     taken = np.isin(order[starts], anchors)
     sizes = np.add.reduceat(np.concatenate([part.sizes for part in parts])[order], starts) - taken
     rows, sizes = order[(starts + taken)[sizes > 0]], sizes[sizes > 0]
@@ -523,6 +544,11 @@ class StemMatcher:
 
     A prefix takes a filter's automaton to some state, and all prefixes lead to only a few states. Each such state of a
     filter is a *beginning*. Two stems that match from the same beginnings match the same filters under every prefix.
+
+    For example, if links add ``dc01.``, the filter ``dc01.orders.*`` has two beginnings: its start, and the state after
+    ``dc01.``. The stem ``orders.new`` matches only from the second.
+
+    The matcher runs all beginnings at once. It numbers their combined states as it meets them, and 0 is the first.
     """
 
     def __init__(self, language: Language, filters: Iterable[str], stems: Stems) -> None:
@@ -598,7 +624,7 @@ class StemMatcher:
 
 
 class Signer:
-    """Signs the stems of one network. The filters without a wildcard need no signature, because they name anchors.
+    """Computes the signatures of stems. It omits the filters without a wildcard, because their stems are anchors.
 
     `of_entries` are the filters of the written entries of ``topics``.
     """

@@ -12,6 +12,15 @@ rows of all tables by stem. Each group is a *unit*.
 The ``require_`` functions raise `Dependent` if units may affect each other, and the file is then checked as a whole. A
 key that `_KNOWN_FIELDS` does not list has that effect.
 
+| Term | Meaning |
+|---|---|
+| Position | Where a row is in its file, such as its line. Its *number* is its index in the arrays |
+| Core | The text that makes the name of a row, such as ``{name}``. A table without one belongs to the network |
+| User | An entry of the topology file that reads the table with ``for_each`` |
+| Plain | A row that is certainly data. A *skipped* row is certainly not, and a *doubtful* one may be either |
+| Code | One integer for the shape and the prefix of a row |
+| Pattern | The codes of all the rows of a unit, as bytes |
+
 On Spark, rows travel between executors in a `RowBlock`. It also has the *record* that a check needs: the text of a CSV
 row, or the remaining cells of a Parquet row. No process splits that text again to classify it, so no two readers can
 disagree about a row.
@@ -239,6 +248,7 @@ class TableRows:
     def _leading_rows(self, rows: NDArray[np.intp]) -> dict[tuple[int, tuple[str, ...]], list[int]]:
         """Return the first two of some `rows` with each shape, by the number of an entry and its network's cells."""
         absent = len(self.positions)
+        # The first and the second row of each shape. `absent` is above every row, so any row wins the minimum.
         first, second = np.full((2, len(self.shapes)), absent)
         np.minimum.at(first, self.shape_numbers[rows], rows)
         later = rows[first[self.shape_numbers[rows]] != rows]
@@ -291,7 +301,10 @@ class UnitRow(NamedTuple):
 class Units:
     """The units of some tables, numbered in the order of their first rows.
 
-    A row that is certainly not data is a unit of its own, without a stem.
+    A row that is certainly not data is a unit of its own, without a stem. Such units come last, and `numbers`, which
+    maps each stem to its unit, lacks them.
+
+    The code of a row is ``shape * len(prefixes) + prefix``. The shapes of all tables are numbered in one series.
     """
 
     def __init__(self, tables: Sequence[TableRows], names: Sequence[str], stems: Stems) -> None:
@@ -316,6 +329,7 @@ class Units:
         self._shapes = [(rows, values) for rows in self.tables for values in rows.shapes]
         self._prefix_texts = list(self._prefixes)
         all_units, all_codes = np.concatenate(self.of_rows), np.concatenate(codes)
+        # Sort the rows by unit. Unless their order matters, also sort by code, so that it does not change a pattern.
         keys = all_units
         if not any(rows.layout.is_ordered for rows in self.tables):
             # One key sorts several times faster than two.

@@ -11,6 +11,10 @@ topics with equal rows. For example, a slice with the rows of ``orders`` can dec
    secret in their keys. The driver need not visit such a unit.
 4. `require_all_rows` compares the rows that the slices stand for with those that were read. If a reader, a partition or
    a slice has lost a row, the sum is too small, and the classes prove nothing.
+
+In the code, a unit is an integer (see `Partition`), and its *weight* is the number of units that it stands for. The
+*anchors* are the units that every slice has, and the others are a slice's *own*. A *stem* is a topic without the
+prefixes that links add or strip.
 """
 
 from __future__ import annotations
@@ -88,7 +92,7 @@ _NO_LINES: UnitsByLine = {}
 #: A number of rows, by table and unit. The rows of a table without names belong to no unit.
 RowCounts: TypeAlias = Mapping[tuple[str, int | None], int]
 _NO_ROWS: RowCounts = {}
-#: Stands for the folded units of a slice, whose rows are already weighted.
+#: In `RowCounts`, this unit stands for all folded units of a slice, whose rows are already weighted.
 _FOLDED: Final = -1
 
 
@@ -137,7 +141,7 @@ class ClassIndex(ABC):
     def _open_network(self, tables: Sequence[TableRows], unreadable: Mapping[str, TablePart]) -> Network:
         """Resolve the file with only the rows that make its brokers, links and service levels.
 
-        `unreadable` has the opening of each table that lacks a column or has a malformed row.
+        `unreadable` has the first rows of each table that lacks a column or has a malformed row.
         """
         if not (unreadable or any(rows.layout.core for rows in tables)):
             raise Dependent("no column of its tables has the names of topics")
@@ -167,7 +171,7 @@ class ClassIndex(ABC):
         for survey in surveys:
             self._add_anchors(survey.anchors)
         counts = [survey.classes for survey in surveys]
-        if misspelt := self._misspelt_units(surveys):
+        if misspelt := self._misspelt_units(surveys):  # The new anchors leave their classes, so the sizes change.
             self._add_anchors(misspelt)
             counts = self._ask(partial(Partition.classes, anchors=self.anchors), "count classes")
         self._classes, anchors = merged_counts(counts)
@@ -281,7 +285,7 @@ class Catalogue(ClassIndex):
     def _read_rows(
         self, sources: Sequence[TableFile], names: dict[str, int]
     ) -> tuple[list[TableRows], dict[str, TablePart]]:
-        """Return the rows of the sound tables, and the opening of each other one."""
+        """Return the rows of the readable tables, and the header and first row of each other one."""
         all_rows, unreadable = [], {}
         for source, table in zip(sources, self.tables, strict=True):
             rows = source.rows(table, names if source.layout.core else {})
@@ -343,6 +347,7 @@ def check_and_fold(slice_: Slice, check: Check) -> SliceResult:
     keys = {entry.topic for entry in members}
     others = tuple(entry for entry in proof.requirements if entry.topic not in keys)
     exempt = sum(entry.exempt for entries in sound.values() for entry in entries)
+    # A group keeps the key of its first member. The driver needs nothing about the other keys.
     dropped = keys.difference(entry.topic for entry in folded.stand_ins)
     proof = replace(proof, requirements=others, exempt_routes=proof.exempt_routes - exempt)
     return outcome._replace(

@@ -14,6 +14,14 @@ A replay also shortens long ranges, so that it reads a few brokers in place of t
 
 A loop or a duplicate already carries a repair, which keeps every delivery of normal operation. `Removal` checks it
 against the whole file, because ``tolerate``, ``durable``, a budget, a specification or a custom rule may need the link.
+
+| Term | Meaning |
+|---|---|
+| Estate | The topology file, with its texts and its graph (`Estate`) |
+| Miniature | The estate with shortened ranges |
+| Whole check | The check of step 4, in all failures and with all brokers |
+| Rival | A proposal for another line that works too. If there is one, the report accuses neither line |
+| Repair | A proposal that works (`Repaired`). Only in `Removal` is it the advice that a finding carries itself |
 """
 
 from __future__ import annotations
@@ -138,7 +146,11 @@ class _Search:
         self._passed: Proposal | None = None
 
     def repairs(self, findings: Sequence[Finding]) -> list[Repaired]:
-        """Return the proposals of different lines that remove the most findings. The first has had a whole check."""
+        """Return a proposal that has passed a whole check, and then its rivals. Return none if no edit is found.
+
+        In order of preference, the answer is a likely edit that leaves no fault in a replay, the findings' own
+        `removal`, a guess that leaves no fault, or a likely edit that removes only some findings.
+        """
         if not any(finding.severity is Severity.ERROR or traits_of(finding.code).symptoms for finding in findings):
             return []
         symptoms = Symptoms(self._estate, findings)
@@ -153,7 +165,7 @@ class _Search:
         replay = Replay(self._checks, before, symptoms, self._accepted)
         proposals = proposals_for(symptoms, findings)
         likely = [proposal for proposal in proposals if proposal.tier is not Tier.GUESS]
-        partial: list[tuple[int, Proposal]] = []
+        partial: list[tuple[int, Proposal]] = []  # `_complete` fills it. The number is that of the faults left.
         if repairs := self._complete(replay, likely, findings, partial):
             return repairs
         if self.removal.is_available and self.removal.is_safe():
@@ -215,7 +227,10 @@ class _Search:
     def _passing(
         self, replay: Replay, tier: Sequence[Proposal], partial: list[tuple[int, Proposal]]
     ) -> Iterator[Proposal]:
-        """Yield the proposals that leave no fault in a replay. Add those that leave fewer faults to `partial`."""
+        """Yield the proposals that leave no fault in a replay. Add those that leave fewer faults to `partial`.
+
+        `_rivals` sets `_passed` and resumes this generator. It then replays only a few proposals for other lines.
+        """
         self._passed = None
         rivals = 0
         for proposal in tier:
@@ -236,6 +251,7 @@ class _Search:
                 partial.append((faults, proposal))
 
     def _rivals(self, repair: Repaired, passing: Iterator[Proposal], findings: Sequence[Finding]) -> list[Repaired]:
+        """Return one rival for each line from the rest of `passing`. One that gets no whole check counts too."""
         self._passed = repair.proposal
         rivals: dict[object, Repaired] = {}
         for proposal in passing:
@@ -253,7 +269,7 @@ class _Search:
         if before is None or after is None or not after.improves_on(before):
             return None
         if after.routes < before.routes:
-            return None
+            return None  # The file now requires less.
         # An unused filter is easy to remove, so it counts only if nothing else is wrong.
         main = [
             finding for finding in findings if traits_of(finding.code).symptoms or is_about_input(finding)
@@ -270,7 +286,10 @@ def _is_separate(repair: Repaired, findings: Sequence[Finding]) -> bool:
 
 
 class Removal:
-    """The repairs of some findings, all made together. `after` is None if the budget has allowed no check."""
+    """The repairs that some findings carry, all made together.
+
+    Call `is_safe` before `reworded`, because it runs the check. `after` is None if no check was needed or allowed.
+    """
 
     def __init__(self, topology: Topology, findings: Sequence[Finding], checks: EditChecks, before: Outcome) -> None:
         self._topology = topology
@@ -392,6 +411,7 @@ class EditChecks:
         self._replays = Trials(file, options, Budget(steps=_REPLAY_STEPS, assured=_MIN_READINGS), narrowing=narrowing)
         whole_checks = Budget(trials=_WHOLE_CHECKS if self.is_small else 1)
         self._confirmations = Trials(file, options, whole_checks, effort=4, narrowing=narrowing)
+        #: The most steps that one replay has taken.
         self._dearest_check = 0.0
         self._most_links = _GROWTH * len(estate.topology.links) + _MORE_LINKS
         #: Whether a whole check costs little more than a replay, so that their budget can pay for further ones.
@@ -481,6 +501,7 @@ class Replay:
         self._symptoms = symptoms
         self._original = symptoms.estate.topology
         self._failures = list(dict.fromkeys(symptoms.failures))
+        #: The edits that make the miniature. There are none if the estate is small, or its miniature hides the fault.
         self._shortening = () if checks.is_small else shortened_ranges(symptoms)
         self._before: Outcome | None = None
         if self._shortening and not self._is_like_the_estate(self._baseline()):
@@ -515,7 +536,7 @@ class Replay:
             return None
         is_quick = not self._shortening and self._checks.affects_few_topics(opened)
         narrowed = opened if is_quick else self._narrowed(opened)
-        if narrowed is opened and not self._shortening:
+        if narrowed is opened and not self._shortening:  # Nothing is left out, so this is also the whole check.
             after = self._checks.check(opened)
             self._checks.remember(edits, after)
             return self._count(after) if after is not None and after.improves_on(self._whole_before) else None
@@ -545,6 +566,7 @@ class Replay:
         return any(problem.code not in self._codes and problem.severity is not Severity.NOTE for problem in problems)
 
     def _is_still_cut(self, topology: Topology) -> bool:
+        """Return whether every sample still lacks a path. A graph search then rejects the edit without a check."""
         if not self._symptoms.is_cut:
             return False
         graph = Graph(topology)

@@ -11,6 +11,9 @@ accuses none of them.
 | They cut off the same brokers, or brokers of the same entry | The links that cross the cut |
 | A latency budget is exceeded | The slowest link of its path |
 | A topic is lost at several links that have the same shadowed filter | That filter |
+
+A broker is *stranded* if it is on the smaller side of a cut. The *lead* of a group is its plainest finding. A
+*decision* says why ``fix`` cannot make the edit, and is empty if it can.
 """
 
 from __future__ import annotations
@@ -217,6 +220,7 @@ def _by_cut(estate: Estate, findings: Mapping[int, Finding]) -> Iterator[tuple[l
     """Yield the indices of each group of findings, and the brokers that they cut off."""
     entry_of = {broker: position for position, entry in enumerate(estate.brokers) for broker in entry.members}
     cuts = {index: _stranded(estate, finding) for index, finding in findings.items()}
+    # The key has positions in `estate.brokers`. Findings join a group if their stranded brokers share such an entry.
     groups: dict[frozenset[int], list[int]] = {}
     for index, stranded in cuts.items():
         entries = frozenset(entry_of[broker] for broker in stranded if broker in entry_of)

@@ -12,7 +12,8 @@ remove them all:
 
     "east-{z}{n}": {for_each: {z: [a, b], n: 1..2}, cluster: east, zone: "{z}"}
 
-A *sample* is one of the few findings from which the search starts (see `Symptoms`).
+A *sample* is one of the few findings from which the search starts (see `Symptoms`). A *slot* is a part of a
+selector in which the names of sibling brokers differ, such as the ``a`` of ``hub-a`` (see `Slots`).
 """
 
 from __future__ import annotations
@@ -256,6 +257,8 @@ def _untied(rated: Rated, symptoms: Symptoms) -> Iterator[Proposal]:
 
 
 class _Variants:
+    """Proposes other texts for a selector, one slot at a time. With `are_targets`, it names standbys and not ends."""
+
     def __init__(self, symptoms: Symptoms) -> None:
         self._symptoms = symptoms
         self._slots = Slots(symptoms.estate)

@@ -69,7 +69,7 @@ def spelling_edits(symptoms: Symptoms, findings: Sequence[Finding]) -> Iterator[
     # The finding may be at a cell with a long list, and each word of a name is compared with all others.
     names += [estate.files.text_at(finding.file, finding.span)[:_MAX_NAME] for finding in unknown[:_MAX_SPELLINGS]]
     groups = estate.near_misses.ranked(Clues(topics, names, symptoms.cited))
-    for rating in (4.0, 1.0):
+    for rating in (4.0, 1.0):  # These rate the first two groups of `ranked`, which hold the likely misspellings.
         misses = next(groups)
         if len(findings) == 1 and unknown:
             misses = [miss for miss in misses if _is_declaration(miss, unknown[0], estate.near_misses)]
@@ -168,6 +168,8 @@ def filter_edits(symptoms: Symptoms) -> Iterator[Proposal]:
 
 
 class _Levels:
+    """Splits and builds the filters of one syntax. `rest` is its wildcard for all further levels, such as ``#``."""
+
     def __init__(self, syntax: Syntax) -> None:
         self.separator, self.rest = SYNTAXES[syntax].separator, SYNTAXES[syntax].rest
 
@@ -239,6 +241,7 @@ def _names_on_arrival(link: Rated, levels: _Levels, symptoms: Symptoms) -> Itera
 
 
 def _wider(rated: Rated, lost: Sequence[_Wanted], levels: _Levels, symptoms: Symptoms) -> Iterator[Proposal]:
+    """Let a link pass each lost topic: widen its closest filter, add a filter, or remove all its filters."""
     listed, filters = rated.entry.value("topics"), filters_in(rated.entry)
     if not isinstance(listed, SequenceNode) or not filters:
         return
@@ -351,6 +354,7 @@ def _is_only_forbidden(topic: Topic, brokers: set[int]) -> bool:
 
 
 def _narrower(rated: Rated, levels: _Levels, symptoms: Symptoms) -> Iterator[Proposal]:
+    """Limit a link to the topics that it must carry: add ``topics``, or replace a filter that ends in a wildcard."""
     filters, carried = filters_in(rated.entry), _carried_topics(symptoms, rated.entry)
     # An entry that passes every topic is unlike its siblings if each of them has narrower filters.
     others = [filters_in(other) for other in symptoms.estate.links if other is not rated.entry]

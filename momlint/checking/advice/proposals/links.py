@@ -151,7 +151,7 @@ def _other_values(symptoms: Symptoms, table: Table, row: int, column: int, weigh
 
 
 def further_links(symptoms: Symptoms) -> Iterator[Proposal]:
-    """Link a cut-off broker to as many others as the cut is too small."""
+    """Give a cut-off broker enough new links for its cut to exceed the tolerated failures by one."""
     estate, sample, failure = symptoms.estate, symptoms.samples[0], symptoms.failures[0]
     tolerate = estate.topology.tolerate
     if estate.is_bridged or tolerate is None or not symptoms.is_cut or not symptoms.near_links:
@@ -179,7 +179,7 @@ def _brokers_beyond(graph: Graph, stranded: Sequence[int], failure: Failure) -> 
     """Yield the relaying brokers that the cut-off ones have no link to, the nearest first."""
     seen = dict.fromkeys(stranded)
     level = list(stranded)
-    is_linked = True
+    is_linked = True  # The first level holds the neighbours, which have a link already.
     while level:
         neighbours = dict.fromkeys(other for broker in level for other, _ in graph.outward[broker])
         level = [broker for broker in neighbours if broker not in seen]
@@ -204,7 +204,10 @@ def ends_of(entry: WrittenNode) -> list[Node]:
 
 
 def _is_usual(entry: WrittenNode, symptoms: Symptoms, key: str, value: str | None) -> bool:
-    """Return whether at least two other entries of ``links`` have a value, and more than have that of this entry."""
+    """Return whether `value` is the usual one for a key of ``links``. None stands for a missing key.
+
+    At least two other entries must have it, and more than twice as many as have the value of this entry.
+    """
     values = Counter(_written(other, key) for other in symptoms.estate.links if other is not entry)
     return values[value] >= max(2, 2 * values[_written(entry, key)] + 1)
 
@@ -217,10 +220,11 @@ def _written(entry: WrittenNode, key: str) -> str | None:
 
 
 def _directions(rated: Rated, symptoms: Symptoms) -> Iterator[Proposal]:
+    """Swap the ends of a link, make a one-way link two-way, or make a two-way link one-way."""
     node = rated.entry.node
     tail, head = ends_of(rated.entry)
     first, second = in_flow(tail), in_flow(head)
-    # The link works as well or better in reverse, so its present direction has no effect.
+    # A swap is a `Tier.SLIP`: if the link works as well or better in reverse, its present direction has no effect.
     swap = rated.edit(Act.PUT, tail, second), rated.edit(Act.PUT, head, first)
     source = node.get("from") if isinstance(node, MappingNode) else None
     kind = rated.entry.value("kind")
@@ -499,7 +503,10 @@ def number_edits(symptoms: Symptoms) -> Iterator[Proposal]:
 
 
 def _smaller(estate: Estate, values: list[tuple[float, Place, str]], usual: Set[float]) -> Iterator[Proposal]:
-    """Yield the edits of the values with the largest shares. Each value is a share, an entry and its key."""
+    """Yield the edits of the values with the largest shares. Each value is a share, an entry and its key.
+
+    A *share* is the written number. That of a link is multiplied by the link's nearness to the findings.
+    """
     values.sort(key=lambda value: -value[0])
     seen = set()
     for share, entry, key in values:

@@ -1,6 +1,7 @@
 """Defines a `Proposal`: a small edit of a topology file that may remove some findings. Its `Tier` is its likelihood.
 
-`Rated` builds the common proposals for one entry.
+`Rated` builds the common proposals for one entry. Its *rating* starts from the entry's nearness to the findings (see
+`momlint.checking.advice.symptoms`). The search tries higher ratings first, and `Rated.raised` favours one kind of edit.
 
 `Slots` helps to edit a selector. It splits it into the parts in which the names of sibling brokers differ. If
 ``brokers`` has the entry ``"hub-{r}-{i}"``, then ``hub-eu-west-*`` has the slots ``eu-west`` and ``*``. Without such an
@@ -176,6 +177,7 @@ class Slots:
         slots = [slot for slot in self._declared(selector) if self.values(slot)]
         if not slots:
             words = list(_WORD.finditer(selector))
+            # A lone word is no slot, but its final number is, as in `hub1`.
             for word in words[len(words) == 1 :] or _LAST_NUMBER.finditer(selector):
                 slots.append(Slot(selector[: word.start()], word[0], selector[word.end() :], is_declared=False))
         return sorted(dict.fromkeys(slots), key=lambda slot: len(slot.after))
