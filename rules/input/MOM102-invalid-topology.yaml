@@ -5,7 +5,7 @@ severity: error
 since: "0.1.0"
 reported_by:
   - model/formulas/reading.py
-  - model/recovery/csv.py
+  - model/recovery/columns.py
   - model/recovery/read.py
   - model/topology/filter_mistakes.py
   - model/topology/includes.py

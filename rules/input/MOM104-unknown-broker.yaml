@@ -4,7 +4,7 @@ title: A reference to a broker that is not declared
 severity: error
 since: "0.1.0"
 reported_by:
-  - model/recovery/csv.py
+  - model/recovery/columns.py
   - model/topology/resolution/unknown_names.py
   - model/topology/short_forms/cell_typos.py
   - model/topology/short_forms/expansion.py

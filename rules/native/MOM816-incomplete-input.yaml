@@ -13,9 +13,9 @@ reported_by:
   - model/topology/resolution/tolerate.py
   - model/topology/resolution/topics.py
   - plan/nats/plan.py
-  - prove/bridged/durability/outages.py
   - rules/bridged/deliveries/requirements.py
   - rules/bridged/durability/lossy_stores.py
+  - rules/bridged/durability/outages.py
   - rules/bridged/durability/overflows.py
   - rules/bridged/durability/restarts.py
   - rules/bridged/failures/premises.py

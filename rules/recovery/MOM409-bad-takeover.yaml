@@ -4,7 +4,6 @@ title: A failed broker's clients cannot fail over
 severity: error
 since: "0.1.0"
 reported_by:
-  - prove/exemptions.py
   - rules/failures.py
   - rules/routed/failover.py
 traits:

@@ -4,11 +4,12 @@ title: Messages are lost in an outage
 severity: error
 since: "0.3.0"
 reported_by:
-  - prove/bridged/durability/outages.py
   - rules/bridged/durability/lossy_stores.py
+  - rules/bridged/durability/outages.py
   - rules/bridged/durability/overflows.py
   - rules/bridged/durability/standbys.py
   - rules/bridged/premises.py
+  - rules/bridged/stores/acknowledged.py
   - rules/bridged/stores/streams.py
 traits:
   harmed_broker_key: standby

@@ -6,8 +6,8 @@ since: "0.6.0"
 yields_to:
   MOM502: [element]
 reported_by:
-  - prove/exemptions.py
   - rules/bridged/failures/scenarios.py
+  - rules/failures.py
   - rules/routed/failures.py
 traits:
   runs_per_service_level: true

@@ -4,7 +4,7 @@ title: A temporal specification does not hold
 severity: error
 since: "0.1.0"
 reported_by:
-  - prove/bridged/specifications/checking.py
+  - rules/bridged/specifications.py
   - rules/routed/specifications.py
 verdict:
   fault: violated specification

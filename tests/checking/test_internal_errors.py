@@ -42,9 +42,9 @@ KNOWN = {"file": "good.mom.yaml", "code": "MOM902", "about": "internal error in 
 @pytest.fixture
 def failing(folder: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[[Exception], None]:
     """Return a function that makes reading good.mom.yaml raise a given exception."""
-    from momlint import checking
+    from momlint.checking import pipeline
 
-    opened = checking.opening.open_content
+    opened = pipeline.open_content
     text = (folder / "good.mom.yaml").read_text()
     (folder / "good.mom.yaml").write_text(f"# momlint: ignore MOM902\n{text}")
     (folder / "silent.toml").write_text(SILENT_TOML)
@@ -56,7 +56,7 @@ def failing(folder: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[[Exceptio
                 raise error
             return opened(data, file, *more)  # type: ignore[arg-type]
 
-        monkeypatch.setattr(checking.opening, "open_content", fail)
+        monkeypatch.setattr(pipeline, "open_content", fail)
 
     return set_up
 

@@ -7,6 +7,7 @@ import re
 from collections import defaultdict
 from collections.abc import Iterator
 from functools import cache
+from pathlib import PurePosixPath
 from typing import NamedTuple
 
 from momlint.findings.catalogue import rule_names
@@ -54,14 +55,15 @@ def _tree(module: str) -> ast.Module:
 
 @cache
 def constants() -> list[Constant]:
-    """Return the constants that contain a rule code."""
+    """Return the constants that contain a rule code, except the tables `CHECKS`, which only select a function."""
     found = []
     for module, text in _texts().items():
         for statement in _tree(module).body if '"MOM' in text else ():
             if isinstance(statement, ast.Assign | ast.AnnAssign):
                 target = statement.targets[0] if isinstance(statement, ast.Assign) else statement.target
-                if codes := frozenset(filter(None, map(_code_of, ast.walk(statement)))):
-                    found.append(Constant(module, ast.unparse(target), codes))
+                name, codes = ast.unparse(target), frozenset(filter(None, map(_code_of, ast.walk(statement))))
+                if codes and name != "CHECKS":
+                    found.append(Constant(module, name, codes))
     return found
 
 
@@ -105,14 +107,15 @@ def _reported_codes(module: str) -> Iterator[str]:
 
 @cache
 def reporting_modules() -> dict[str, set[str]]:
-    """Return the modules that report each code. The ``find_<id>.py`` of a rule counts even if it delegates that."""
-    code_of_check = {f"find_{name.id.replace('-', '_')}.py": name.code for name in rule_names()}
+    """Return the modules that report each code. The ``find_<id>`` of a rule counts even if it delegates that."""
+    code_of_check = {f"find_{name.id.replace('-', '_')}": name.code for name in rule_names()}
     public_names = (constant.name for constant in constants() if not constant.name.startswith("_"))
     names_a_code = re.compile(rf'"MOM\d|\b(?:{"|".join(map(re.escape, public_names))})\b')
     modules: dict[str, set[str]] = defaultdict(set)
     for module, text in _texts().items():
-        if checked := code_of_check.get(module.rpartition("/")[2]):
-            modules[checked].add(module)
+        functions = re.findall(r"^def (find_\w+)", text, re.MULTILINE) if module.startswith("rules/") else ()
+        for check in code_of_check.keys() & {PurePosixPath(module).stem, *functions}:
+            modules[code_of_check[check]].add(module)
         if names_a_code.search(text) and not module.startswith(_OTHER_MODULES):
             for code in _reported_codes(module):
                 modules[code].add(module)

@@ -192,12 +192,12 @@ def test_twins_do_not_stand_for_an_edge_that_fails_differently(failures):
 @pytest.mark.parametrize(
     ("kind", "formula", "limit"),
     [
-        ("routed", STAYS, "routed.specs.tolerated.MAX_IMPLIED"),
-        ("bridged", "AG loc != cloud", "bridged.specifications.tolerated.MAX_LISTED"),
+        ("routed", STAYS, "routed.specifications.tolerated.MAX_IMPLIED"),
+        ("bridged", "AG loc != cloud", "bridged.specifications.checking.MAX_LISTED"),
     ],
 )
 def test_a_search_that_exceeds_its_limit_states_the_omission(kind, formula, limit, monkeypatch):
-    monkeypatch.setattr(f"momlint.analysers.{limit}", 0)
+    monkeypatch.setattr(f"momlint.prove.{limit}", 0)
     verdict = check(TEXTS[kind], formula).verdict
     assert verdict.status == "proved"
     assert "specifications-in-failures" in {limit.name for limit in verdict.limits}

@@ -1,18 +1,19 @@
-"""Tests the recipe for a new rule: one file in ``rules/`` and one module in a ``checks/`` folder."""
+"""Tests the recipe for a new rule: one file in ``rules/`` and one function in a table ``CHECKS``."""
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Iterator
 from pathlib import Path
-from types import ModuleType
 
 import pytest
 
 from momlint.checking import Options, lint_bytes, merge
 from momlint.findings import Draft, Span
 from momlint.model.topology.resolved import Topology
+from momlint.rules import structure
+from momlint.rules.bridged import filters
 from momlint.rules.bridged.context import BridgedContext
+from momlint.rules.routed import checks
 from momlint.rules.routed.context import CheckContext
 from tests.recipes.catalogue import with_rule
 
@@ -43,17 +44,15 @@ def find_in_context(context: CheckContext | BridgedContext) -> Iterator[Draft]:
 
 @pytest.mark.every_case
 @pytest.mark.parametrize(
-    ("family", "package", "find", "applies_to"),
+    ("family", "table", "check", "applies_to"),
     [
-        ("topology", "checks", find_in_topology, [ROUTED, BRIDGED, WITHOUT_LINKS]),
-        ("forwarding", "routed.checks", find_in_context, [ROUTED]),
-        ("relayed", "bridged.checks", find_in_context, [BRIDGED]),
+        ("topology", structure.CHECKS, find_in_topology, [ROUTED, BRIDGED, WITHOUT_LINKS]),
+        ("forwarding", checks.CHECKS, f"{__name__}:find_in_context", [ROUTED]),
+        ("relayed", filters.CHECKS, find_in_context, [BRIDGED]),
     ],
 )
-def test_a_rule(family, package, find, applies_to, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    module = ModuleType(f"momlint.analysers.{package}.find_far_broker")
-    module.find = find  # type: ignore[attr-defined]
-    monkeypatch.setitem(sys.modules, module.__name__, module)
+def test_a_rule(family, table, check, applies_to, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(table, "MOM299", check)
 
     def reported(text: bytes, options: Options) -> list[tuple[str, str, Span, str]]:
         findings = merge([lint_bytes(text, "a.yaml", options)], options).findings

@@ -6,32 +6,36 @@ A ``fail*`` fixture in ``tests/rules/<CODE>/`` lists all its findings in comment
 
 from __future__ import annotations
 
-import importlib
 import re
 from pathlib import Path
 
 import pytest
 import yaml
 
+from momlint.base.loading import load
 from momlint.checking import Options
 from momlint.findings.catalogue import RuleName, load_rules, rule_names
 from momlint.findings.wording import table
 from momlint.rules import structure
-from momlint.rules.bridged import filters as bridged_checks
-from momlint.rules.protocols.clients.rules import FAMILY as PUBSUB
-from momlint.rules.protocols.sites.rules import FAMILY as DELIVERY
+from momlint.rules.bridged import filters
+from momlint.rules.protocols.clients import rules as clients
+from momlint.rules.protocols.sites import rules as sites
+from momlint.rules.routed.checks import CHECKS as ROUTED_CHECKS
 from momlint.rules.routed.stages import FAMILIES
 from tests.prove.routed.engines.nusmv import nusmv
 from tests.support.checking import lint_files
 
 HERE = Path(__file__).parent
-#: The package that holds the checks of each rule category.
+#: The table that lists the checks of each rule category.
 CHECKS = {
-    **dict.fromkeys(FAMILIES, "momlint.analysers.routed.checks"),
-    structure.FAMILY: "momlint.rules.structure",
-    PUBSUB: "momlint.analysers.clients.checks",
-    DELIVERY: "momlint.analysers.sites.checks",
+    **dict.fromkeys(FAMILIES, ROUTED_CHECKS),
+    structure.FAMILY: structure.CHECKS,
+    "relayed": filters.CHECKS,
+    clients.FAMILY: clients.CHECKS,
+    sites.FAMILY: sites.CHECKS,
 }
+#: The rules about bridged topologies that need an earlier result, so that a later stage reports them.
+IN_OTHER_STAGES = {"MOM801", "MOM802", "MOM803", "MOM804", "MOM807", "MOM819", "MOM820", "MOM834", "MOM839"}
 #: Rules that no single file triggers. tests/prove covers MOM901 and MOM902, and tests/readers/products covers
 #: MOM309 and MOM802.
 WITHOUT_FIXTURE = {"MOM309", "MOM504", "MOM507", "MOM802", "MOM836", "MOM855", "MOM856", "MOM901", "MOM902"}
@@ -97,9 +101,6 @@ def test_rule_has_a_description_and_fixtures(name: RuleName) -> None:
     assert (rule.code, rule.id) == (name.code, name.id)
     assert len(rule.why) > 40
     assert len(rule.remedy) > 20
-    if name.family in CHECKS:
-        module = importlib.import_module(f"{CHECKS[name.family]}.find_{name.id.replace('-', '_')}")
-        assert name.code in module.__doc__.splitlines()[0]
     if (
         name.code in WITHOUT_FIXTURE or rule.base
     ):  # tests/deployments/changes/effects/test_rules.py covers the rules that need a base.
@@ -141,19 +142,9 @@ def test_codes_and_ids_are_those_of_the_contract() -> None:
         assert (rule.severity.value[0].upper(), rule.id) == (severity, identifier)
 
 
-@pytest.mark.parametrize("package", sorted(set(CHECKS.values())))
-def test_check_files_belong_to_rules(package: str) -> None:
-    modules = {path.stem for path in Path(importlib.import_module(package).__file__).parent.glob("find_*.py")}
-    assert modules == {
-        f"find_{name.id.replace('-', '_')}" for name in rule_names() if CHECKS.get(name.family) == package
-    }
-
-
-def test_each_bridged_check_file_belongs_to_a_rule() -> None:
-    files = {path.stem: path for path in Path(bridged_checks.__file__).parent.glob("find_*.py")}
-    of_family = (name for name in rule_names() if name.family == bridged_checks.FAMILY)
-    own = (name for name in of_family if name.code not in bridged_checks.IN_OTHER_STAGES)
-    codes = {f"find_{name.id.replace('-', '_')}": name.code for name in own}
-    assert files.keys() == codes.keys()
-    for module, code in codes.items():
-        assert files[module].read_text().startswith(f'"""{code}')
+@pytest.mark.parametrize("family", sorted(CHECKS))
+def test_a_table_of_checks_lists_the_rules_of_its_categories(family: str) -> None:
+    checks = CHECKS[family]
+    codes = {name.code for name in rule_names() if CHECKS.get(name.family) is checks}
+    assert checks.keys() == codes - IN_OTHER_STAGES
+    assert all(callable(load(check) if isinstance(check, str) else check) for check in checks.values())

@@ -26,8 +26,8 @@ def temporary(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 def start(temporary: Path) -> tuple[subprocess.Popen[str], Path]:
     """Start a process that locks a session folder. Return the process and the folder."""
     code = (
-        "import sys; from momlint.run.workers import scratch; "
-        "folder = scratch.new_name(); kept = scratch.occupy(folder); "
+        "import sys; from momlint.run.workers import spark_session; "
+        "folder = spark_session.new_name(); kept = spark_session.occupy(folder); "
         "open(folder + '/blocks', 'w').close(); print(folder, flush=True); sys.stdin.read()"
     )
     process = subprocess.Popen(

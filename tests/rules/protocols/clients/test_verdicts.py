@@ -111,7 +111,7 @@ def test_without_any_client_everything_holds() -> None:
 def test_fixed_counts_fall_back_to_exhaustive_search(monkeypatch: pytest.MonkeyPatch) -> None:
     """If the backward search exceeds its budget, the property is still proved, but without a certificate."""
     monkeypatch.setattr(queries, "_MAX_CUBES", 0)
-    monkeypatch.setattr(queries, "search", out_of_budget)
+    monkeypatch.setattr(queries, "search_backward", out_of_budget)
     form = form_of((CHECKOUT / "examples/protocols/clients/lock-for-two.yaml").read_text())
     answer = decide(form, ClientQuery(form.properties[0].never))
     assert (answer.holds, answer.reached) == (True, None)
@@ -164,7 +164,7 @@ def test_search_verdict_survives_a_solver_timeout(monkeypatch: pytest.MonkeyPatc
 
 
 def test_undecided_property_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(queries, "search", out_of_budget)
+    monkeypatch.setattr(queries, "search_backward", out_of_budget)
     report = report_of((CHECKOUT / "examples/protocols/clients/one-worker.yaml").read_text())
     assert [(finding.code, finding.message) for finding in report.findings] == [
         ("MOM901", "undecided: whether property `one leader` holds: the search stops")
