@@ -32,7 +32,12 @@ class BoundedCheckTimeout(Exception):
 
 
 class BoundedCheck(ABC):
-    """Records how each query was decided. `undecided` and `disagreements` hold (subject, reason)."""
+    """Records how each query was decided. `undecided` and `disagreements` hold (subject, reason).
+
+    A subclass runs its queries inside `_timed`, and calls `_tick` in each long loop. It passes the faults that its
+    search has found to `_cross_check`. `questions` counts the queries, and `decided_twice` those that the solver has
+    answered too.
+    """
 
     def __init__(self, timeout: float | None) -> None:
         self.seconds = timeout or SECONDS

@@ -1,6 +1,7 @@
 """Defines what a search has proved, assumed or left out, and adds up the state of each requirement.
 
-A requirement is an entry of ``topics``. A check reports *states*, each for the keys of some entries. For example:
+A requirement is an entry of ``topics``, and its *key* is its name there. A check reports *states*, each for the keys of
+some entries. For example:
 
     Violated("MOM803", ["orders"])                  `orders` fails
     Undecided("it takes too long", ALL_ENTRIES)     every other entry is undecided
@@ -285,6 +286,7 @@ class Ledger:
         self.exemptions += islice(routes, MAX_EXEMPTIONS - len(self.exemptions))
 
     def _limit_size(self, key: str, most_bytes: Amount | None, messages: int) -> None:
+        """Record the largest average size at which the messages of an entry fit into every limit so far."""
         if most_bytes and messages:
             average = int(most_bytes // messages)
             self._message_bytes[key] = min(average, self._message_bytes.get(key, average))

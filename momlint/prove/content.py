@@ -68,6 +68,7 @@ def required_route(network: ContentNetwork, topic: Topic, source: str, goal: str
         return Stopped(with_timer_paused(lambda: network.obstacles(source, goal, topic.name)))
     if not _is_within_hops(path, topic):
         return TooLong(path)
+    # The example arrives. If the entry is no filter, it needs a ``message`` unless every message arrives.
     usable = [other for other in paths if _is_certain(other) and _is_within_hops(other, topic)]
     if topic.is_filter or network.selection.passes_all(usable, topic.name):
         return None

@@ -58,9 +58,10 @@ def judge_cut(topology: Topology, publisher: RouteEnd, subscriber: RouteEnd) -> 
 
 
 def separate_entries(topology: Topology) -> dict[Place, Sequence[int]]:
-    """Return the items that no link joins to another item. A hub may be listed only for the routes of its sites.
+    """Return the brokers of each item of ``unprotected`` that no link joins to another item.
 
-    An item that accepts the loss of a cluster or of a zone is omitted too.
+    Only these can be judged alone, because a hub may be listed just for the routes of its sites. An item that accepts
+    the loss of a cluster or of a zone is omitted too.
     """
     assert topology.tolerate is not None
     losses = ClientLosses(topology)
@@ -102,12 +103,15 @@ class ClientLosses:
 
     Any other failure of a broker exempts the routes of its own clients. These losses do not, because a design declares
     its members and zones to ask whether the clients survive. ``unprotected`` accepts them.
+
+    A *loss* is a colour or a tolerated failure. Where `down` is a sequence, it has the broker of the clients first, and
+    then the brokers that could take them over.
     """
 
     def __init__(self, topology: Topology) -> None:
         self._topology = topology
         self._losses = BrokerLosses(topology)
-        # With a deployment, only the sites of the written members count.
+        # The brokers that are clusters: the file declares their members, or for a deployment the sites of its members.
         with_sites = (number for number, broker in enumerate(topology.brokers) if broker.member_sites)
         self._members = {*declared_members(topology), *with_sites}
         self._peers = ClusterMembership(topology.brokers, topology.clusters).peers
@@ -312,6 +316,7 @@ class BrokerLosses:
         working = self._working(to_stop, loss)
         if not working:
             return loss
+        # The first working server must fail too: with one of its groups, or alone unless it is external.
         larger_losses = [loss._replace(groups=(*loss.groups, group)) for group in self._groups_of(working[0])]
         if not self._topology.brokers[working[0].broker].external:
             larger_losses.append(loss._replace(servers=(*loss.servers, working[0])))

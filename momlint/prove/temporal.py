@@ -64,7 +64,11 @@ def refute_ltl(model: System, formula: Formula, deadline: float | None = None) -
 
 
 class _Checker:
-    """A fixpoint-based CTL checker that also builds counterexample and witness paths."""
+    """A fixpoint-based CTL checker that also builds counterexample and witness paths.
+
+    States are numbers, and a `Truth` has one Boolean for each. `against` and `for_` call each other, because a negation
+    turns a counterexample into a witness.
+    """
 
     def __init__(self, model: System) -> None:
         self.model = model
@@ -171,6 +175,7 @@ class _Checker:
         return [*successors[allowed[successors]].tolist()]
 
     def _then(self, at: int, more: list[int], rest: Callable[[int], SystemRun]) -> SystemRun:
+        """Return the path from `at` over `more`, continued by `rest`. The start of its loop shifts accordingly."""
         path = [at, *more]
         tail, loop = rest(path[-1])
         return SystemRun(path[:-1] + tail, None if loop is None else loop + len(path) - 1)
@@ -254,7 +259,15 @@ def _core(formula: Formula) -> Formula:
 
 
 class _Product:
-    """The product of a model and the tableau of a formula. A set of its states is a flat Boolean array."""
+    """The product of a model and the tableau of a formula. A set of its states is a flat Boolean array.
+
+    A *guess* has one bit for each of `bits`. The bit of ``X p`` says that ``p`` holds in the next state, and that of
+    ``p U q`` that ``p U q`` does. Y and S say the same of the previous state. With two bits, product state 13 is model
+    state 3 with the guess 01.
+
+    The transitions are not stored. `offers` and `asks` give each product state a key, which is packed like a state.
+    A step from s to t exists if the model has it, and the low bits of ``offers[s]`` equal those of ``asks[t]``.
+    """
 
     def __init__(self, model: System, formula: Formula, deadline: float | None) -> None:
         self.model = model
@@ -307,7 +320,9 @@ class _Product:
         # In a step s → t, s's future bits match t, and t's past bits match s. That is, t asks for what s offers.
         self.asks = (states - guess) | (fulfilled & future) | (guess & past)
         self.offers = (states - guess) | (guess & future) | (fulfilled & past)
+        # A run starts in model state 0, where the number of a product state is its guess. It has no past.
         self.start = (states == guess) & (guess & past == 0) & self.wanted
+        # A run must not put off the goal of a U for ever. Each set has the states where one U is false or fulfilled.
         self.fair = [(~self.truth(bit) | self.truth(bit.operand)).ravel() for bit in self.bits if bit.operator == "U"]
         if not self.fair:
             self.fair = [np.ones(states.size, bool)]

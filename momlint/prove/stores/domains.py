@@ -1,6 +1,12 @@
 """Decides whether a store survives the loss of machines or zones, or a drain, in every permitted placement.
 
-A *domain* is a machine or a zone. A *pool* is a set of members that every rule and the store treat alike.
+A *domain* is a machine or a zone. A *pool* is a set of members that every rule and the store treat alike. A *holder*
+is a member that may hold a copy. A *pin* restricts members to some *named* domains, such as the zone ``eu-1a``, and the
+*floor* of a spread constraint is the number of members in its emptiest domain.
+
+For example, a queue has three copies on three members, and needs two. The members form one pool, so ``sizes`` is
+``(3,)``, and the queue stops if it loses two copies. Without a rule, the search puts ``(2,)`` into the failed zone and
+the third member anywhere. With an anti-affinity between zones, no zone takes ``(2,)``, and the queue survives.
 
 1. `MemberPools` turns the placement rules of a cluster into a `DomainQuery`, which the search and the solver both
    answer. A query refers to pools by number and holds no names, so stores of the same shape share it.
@@ -74,11 +80,13 @@ def judge_store(cluster: Cluster, store: Store, outage: DomainOutage) -> DomainR
     assert store.copies is not None
     assert store.needs is not None
     room = len(store.zones) if store.zones and store.racks is None else len(cluster.holders_of(store))
+    # The store is never writable: it needs more copies than it has, or they do not fit.
     if not max(store.needs, 1) <= store.copies <= room:
         return DomainResult(DomainFailure(outage.key, ()))
     if not store.needs:
         return DomainResult()
     if store.partitions:
+        # Each partition has fixed holders. The worst result stands for the store.
         parts = (store._replace(holders=holders, copies=len(holders), partitions=()) for holders in store.partitions)
         results = [judge_store(cluster, part, outage) for part in parts]
         return max(results, key=lambda part: (part.failure is not None, bool(part.unknown), len(part.assumed)))
@@ -184,7 +192,11 @@ class DomainResult(NamedTuple):
 
 
 def stopping_layout(query: DomainQuery) -> StoppingLayout | None:
-    """Return a placement and a failure that stop the store, with the fewest failed domains, or None."""
+    """Return a placement and a failure that stop the store, with the fewest failed domains, or None.
+
+    `failed` has the holders of the lost copies in each inner domain, and `lost` has them in each outer domain. Two
+    failed machines may share a zone, so one `failed` can give several `lost`.
+    """
     holders = tuple(size if pool in query.holders else 0 for pool, size in enumerate(query.sizes))
     tried: set[tuple[Counts, ...]] = set()
     for failures in range(1, query.failures + 1):
@@ -204,6 +216,7 @@ def stopping_layout(query: DomainQuery) -> StoppingLayout | None:
     return None
 
 
+#: `stopping_layout` with a cache. Stores of the same shape have equal queries.
 layout_for = lru_cache(maxsize=1024)(stopping_layout)
 
 
@@ -310,6 +323,7 @@ def _after_loss(cluster: Cluster, store: Store, stated: DomainOutage) -> DomainR
     )
     assumed = ["balanced-spread"] if spreads else []
     result = _searched(pools, outage)
+    # The number of machines is open. Try again with one for each member, which the proof then assumes.
     if result.failure is not None and outage.fewest_machines is None:
         outage = outage._replace(fewest_machines=len(cluster.members))
         result = _searched(pools, outage)
@@ -317,6 +331,7 @@ def _after_loss(cluster: Cluster, store: Store, stated: DomainOutage) -> DomainR
     if result.failure is None:
         return _unschedulable(cluster, pools, stated) or result._replace(assumed=tuple(assumed))
     over_zones = [rule for rule in spreads if rule.domain == "zone"]
+    # If enough zones would save the store, the result depends on a number that no file states.
     if over_zones and outage.fewest_zones is None:
         result = _searched(pools, outage._replace(fewest_zones=plenty))
         if result.failure is None:
@@ -358,6 +373,7 @@ def _crowding_rule(cluster: Cluster, pools: MemberPools, kind: DomainKind, rules
 
     Whichever pod comes last stays pending, and that can be a member.
     """
+    # One further pool, with this number, holds a single pod that stands for the other pods.
     others = len(pools.sizes)
     for rule in (cluster.placement or Placement()).anti_affinities:
         if rule.domain == kind and rule.other_pods:
@@ -400,7 +416,11 @@ class StoppingLayout(NamedTuple):
 
 
 class _Dealing(NamedTuple):
-    """Gives each domain `turns` copies, or one for each of its `holders` if that is less. There are `copies` in all."""
+    """Gives each domain `turns` copies, or one for each of its `holders` if that is less. There are `copies` in all.
+
+    It applies if the product deals its copies to the outer domains in turn. The default deals none, and so restricts
+    nothing.
+    """
 
     holders: Pools = ()
     turns: int = 0
@@ -458,6 +478,7 @@ def _failed_domains(query: DomainQuery, holders: Counts, lost: int, failures: in
     if not failures:
         yield ()
         return
+    # The fullest domain has at least the average, rounded up, and leaves one holder for each other domain.
     for size in range(-(-lost // failures), lost - failures + 2):
         for counts in _selections(holders, size):
             if _fits(query.inner, counts) and _fits_outer(query, counts):
@@ -514,12 +535,16 @@ class _Filling:
     def __init__(self, rules: DomainRules, floors: Sequence[int], dealing: _Dealing) -> None:
         self._rules, self._dealing = rules, dealing
         self._floors = [*zip(rules.spreads, floors, strict=True)]
+        #: The arguments with which `completes` has failed.
         self._dead_ends: set[tuple[Counts, tuple[Counts, ...], int, int, int]] = set()
 
     def completes(self, others: Counts, lost: tuple[Counts, ...], domains: int, name: int, copies: int) -> bool:
         """Return whether a number of `domains` can take the sets in `lost` and the `others`, within some `copies`.
 
         `name` is the number of the next named domain.
+
+        `copies` is what is left of `_Dealing.copies`. Once `name` equals `DomainRules.named`, only unnamed domains
+        remain.
         """
         state = others, lost, domains, name, copies
         if state in self._dead_ends or len(lost) > domains or copies < 0:
@@ -538,6 +563,7 @@ class _Filling:
                 left, rest = copies - self._dealt(counts, start), _without(others, _without(counts, start))
                 if self.completes(rest, later, domains - 1, min(name + 1, self._rules.named), left):
                     return True
+        # A named domain need not exist, unless a spread constraint requires members in it.
         may_be_absent = is_named and not any(floor and name in spread.scope for spread, floor in self._floors)
         if may_be_absent and self.completes(others, lost, domains, name + 1, copies):
             return True

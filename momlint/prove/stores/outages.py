@@ -4,6 +4,10 @@
 them. The copies are dealt to the zones of the holders in turn (see `rounds_of`). A failure of every member does not
 count, because the cluster is then a failed broker.
 
+A *store* is a topic, queue or stream with some `copies`, of which a write `needs` some. A *holder* is a member that may
+hold a copy. Take three copies on five members, of which a write needs two. One copy is *spare*, and the files do not
+say which members hold the copies. The search assumes the worst placement, so any two failed members stop the store.
+
 `after_restart` decides whether a store keeps its acknowledged messages when the process or container of one member is
 recreated. `strength_of` summarises what a store survives, for the commands that describe a deployment without
 requirements.
@@ -57,6 +61,7 @@ def stopping_failure(placement: CopyPlacement, copies: int, needs: int, outage: 
     parts = [*map(placement.of_holders, placement.partitions)] or [placement]
     for groups, failed, budget in _starts(placement, outage):
         for part in parts:
+            # The groups have taken some copies. This many more holders must fail one by one, within the `budget`.
             missing = max(spare + 1 - part.lost(copies, failed), 0)
             if spare >= copies or missing > budget:
                 continue
@@ -262,6 +267,7 @@ def _starts(placement: CopyPlacement, outage: Outage) -> Iterator[tuple[tuple[Ri
     members = frozenset(placement.concerned)
     concerned = members | outage.given
     may_lose_more = any(map(outage.may_fail_alone, members))
+    # Groups of one kind that take the same members have the same effect, so the first stands for all.
     distinct: dict[tuple[frozenset[str], str], RiskGroup] = {}
     if outage.most_groups:
         for group in outage.groups:

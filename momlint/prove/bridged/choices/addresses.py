@@ -1,7 +1,8 @@
 """Lists the combinations of link addresses that the delivery check must try.
 
+A *choice* is a link address that may lead to any of several brokers, such as a load balancer. A *pick* is one of them.
 A *way* maps some choices to the position of the picked broker. The other choices keep position 0, which the topology
-specifies.
+specifies. The choices of a group *pick alike* if they all take the same position.
 
 Trying every way takes exponential time, but one message depends on only a few choices. So `Ways` varies the choices
 that no message has in common together. For example, a fleet whose edges each connect to one of three replicas needs
@@ -10,7 +11,8 @@ only three ways.
 `Dependence` finds the choices of a message between two brokers. A *terminal* is a broker that forwards nothing it
 receives, so the choices of its links matter only for messages that start or end there. All other choices are *inner*.
 So is one that moves a link into a ``choice`` group with other links, its *rivals*, because that link may then take
-their messages. `momlint.model.bridged.families` defines ports and channels.
+their messages. A *port* is a broker with a topic prefix, and a *channel* holds the filters of one arc that lead from
+one port to another (see `momlint.model.bridged.families`).
 """
 
 from __future__ import annotations
@@ -145,6 +147,10 @@ class Ways:
         """Yield groupings of the terminals' choices. The choices of a group pick alike.
 
         For each pair of a source and a target, one grouping puts all their choices into different groups.
+
+        For example, four shops with one choice each send to each other, and get the codes 0 to 3. Bit 0 gives the
+        groups {0, 2} and {1, 3}, and bit 1 gives {0, 1} and {2, 3}. Any two shops differ in one of the two groupings,
+        which thus has every combination of their picks.
         """
         dependence = self.dependence
         sending = {name: broker for broker in traffic.sources for name in dependence.sending.get(broker, ())}
@@ -178,6 +184,7 @@ class Ways:
             raise TooLarge
         for picks in product(*map(range, sizes)):
             named = ((name, pick) for names, pick in zip(groups, picks, strict=True) for name in names)
+            # A choice with fewer brokers than the others of its group starts again at its first.
             yield {name: options[name][pick % len(options[name])] for name, pick in named}
 
     @cached_property
@@ -252,6 +259,7 @@ class Dependence:
         for broker, names in self._choices_by_fixed_end().items():
             if not any(map(self._passes_on, self._ports[broker])):
                 self._add_terminal(broker, names)
+        #: The links that have an inner choice. Bit n of a set of links stands for item n of this list.
         self._inner_links = [number for number in range(len(self._links)) if self._inner_choices(number)]
 
     def inner_groups(
@@ -268,6 +276,7 @@ class Dependence:
         ends = {before.get(target, 0) for target in targets}
         if len(starts) * len(ends) > _MAX_PAIRS:
             raise TooLarge
+        # A link can lie on a message's path only if it comes after the source and before the target.
         shared = {start & end for start in starts for end in ends} - {0}
         return sorted({self._groups(links, joins_uplinks and self._has_only_wires) for links in shared})
 
@@ -355,6 +364,7 @@ class Dependence:
         return {choice.name for link in links for choice in self._links[link].address_choices}
 
     def _inner_choices(self, link: int) -> list[str]:
+        """Return the choices of a link that belong to no terminal. Only those of terminals have a rank."""
         return [choice.name for choice in self._links[link].address_choices if choice.name not in self.ranks]
 
     def _groups(self, links: int, joins_uplinks: bool) -> tuple[tuple[str, ...], ...]:

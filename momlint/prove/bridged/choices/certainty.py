@@ -12,7 +12,14 @@ choices. `Guarantees` applies it to the `Arrivals` of one topic class. The order
 ``deduplicated`` link is such a choice too. `RouteTimes` measures the latency of a route: the time of its earliest copy,
 under the slowest choices.
 
-A message reaches a numbered target if it reaches one of its spots. A set of targets is an integer with one bit each.
+For example, ``desk`` gives each job to ``left`` or ``right``, and both forward it to ``archive``. The pass starts at
+``archive``, and gives that target to ``left`` and ``right``. Both alternatives then have it, so ``desk`` gains it too.
+``desk`` never gains the target ``left``, because the job may go to ``right``.
+
+A *spot* is a broker with the name that the topic has there, and a message reaches a numbered target if it reaches one
+of its spots. A set of targets is an integer with one bit each, and so is a set of origins. A *state* is a copy at a
+spot. A *junction* holds the moves that some states share, and each of those states has one *barred* group of moves,
+which split horizon forbids. An *optional* fork may also pick no alternative, so it guarantees nothing.
 """
 
 from __future__ import annotations
@@ -49,6 +56,7 @@ class Guarantees:
         self._net, self._arrivals, self._targets = net, arrivals, targets
         #: The set of targets that each origin misses in some order of arrival, although no fork diverts it.
         self._raced: dict[int, int] = defaultdict(int)
+        #: The first states of the search are the senders, in order.
         self._states = {origin: state for state, origin in enumerate(arrivals.senders)}
         goals: dict[BrokerTopic, int] = defaultdict(int)
         for number, spots in targets.items():
@@ -146,6 +154,7 @@ class RouteTimes:
         self._net, self._arrivals, self._targets = net, arrivals, targets
         self._topic_class = topic_class
         self.has_fork = meets_fork(net, topic_class)
+        #: The result of `_runs_from` for the origin that was asked about last.
         self._latest_runs: dict[int, list[dict[BrokerTopic, TimedCopy]]] = {}
         self._targets_at: dict[BrokerTopic, list[int]] = defaultdict(list)
         for target, spots in targets.items():
@@ -335,6 +344,7 @@ class Certainty:
             if not self._reached[state] >> target & 1:
                 uncertain.append((state, step))
             state = next(move.target for move in self._moves(state) if move.passed == step)
+        # After this step the copy is certain to arrive, so a choice at this step is what may stop it.
         state, step = uncertain[-1]
         fork = self._forks[self._graph.junctions[state]][step.arc]
         if step.unless:
@@ -385,7 +395,8 @@ class Certainty:
                 groups[move.group] |= targets
             elif targets:
                 forked[arc].append((move.group, targets))
-        # Split horizon does not restrict the targets to which two groups lead.
+        # `once` has the targets to which at least one group leads, and `twice` those to which at least two do. Split
+        # horizon bars only one group, so it does not restrict the latter.
         once = twice = 0
         for targets in groups.values():
             twice |= once & targets
@@ -424,6 +435,7 @@ class Certainty:
         nearest: dict[int, tuple[Time, Move]] = {}
         for move in self._moves(state):
             arc, gain = move.passed.arc, self._gain(move.target, target)
+            # Only a state that had the target earlier counts, so a path cannot circle over arcs of length 0.
             if gain is None or gain.turn >= state_gain.turn:
                 continue
             distance = gain.distance + self._length(net.arcs[arc])

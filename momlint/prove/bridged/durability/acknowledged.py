@@ -3,8 +3,9 @@
 For example, a Kafka topic has three replicas and a minimum of one. Two replicas may lag, so the third can acknowledge a
 record alone, and the loss of its zone takes that record. With a minimum of two, every record is in two zones.
 
-A write is acknowledged by `Store.needs` replicas. With 3 replicas, a failure can destroy 2 exactly if it would stop
-a store that needed 3 - 2 + 1. The search for a stopped store therefore finds such a failure.
+A write is acknowledged by `Store.needs` replicas. A failure can destroy that many exactly if it would stop a store that
+needed ``copies - needs + 1``. With 3 copies and a minimum of 1, that store needs all 3, so one failed holder stops it.
+The search for a stopped store therefore finds such a failure.
 
 `requirement_groups` sets apart the requirements with a JetStream stream, whose consumers resume after an outage.
 `exposed_sessions` finds the MQTT clusters that may lose sessions with a member.
@@ -92,6 +93,7 @@ def acknowledged_writes(finder: RouteFinder, routes: Iterable[RouteEnds]) -> Ite
                 decided[key] = _result(cluster, held.store, finder.outages(ends.tolerate), ends.tolerate)
             losing, is_claim = decided[key]
             if losing is not None and finder.stores.are_designed and not finder.stores.are_streams:
+                # `all_stores` ignores filters. A loss counts only at a cluster that the messages really pass.
                 broker = finder.net.numbers[cluster.name]
                 is_claim = broker in ends.publishers or broker in ends.subscribers or broker in carrying()
             if is_claim:
@@ -129,7 +131,8 @@ def acknowledgements(finder: RouteFinder, routes: Iterable[RouteEnds]) -> list[A
     """
     lost_in: dict[tuple[str, str], str] = {}
     others = []
-    # Many entries have the same replication, so each cluster is checked once for it.
+    # Many entries have the same replication, so each cluster is checked once for it. The values are those of
+    # `_loss_at`. An entry that may lose a write gets the full check below, which also follows the filters.
     known: dict[tuple[Hashable, int], str | None] = {}
     for ends in routes:
         replication = finder.replication_key(ends)
@@ -156,7 +159,10 @@ def acknowledgements(finder: RouteFinder, routes: Iterable[RouteEnds]) -> list[A
 
 
 def _loss_at(finder: RouteFinder, ends: RouteEnds, broker: int) -> str | None:
-    """Return `Acknowledgement.lost_in` for the only store of a requirement at a broker, or None without a claim."""
+    """Return `Acknowledgement.lost_in` for the only store of a requirement at a broker.
+
+    It is empty if no failure loses a write, and None without a claim.
+    """
     for held in finder.stores.of_entry(ends.requirement, broker):
         cluster = finder.net.topology.clusters[held.cluster]
         if _has_known_replicas(held, cluster):

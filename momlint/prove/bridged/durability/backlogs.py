@@ -3,6 +3,9 @@
 A reader gives the `Durability` of a configured link. A written link gets the same record from its keys and its product,
 so `backlog_of` serves designs and brokers' files alike. `subscriber_backlogs` sizes the backlog of a subscriber that
 stays away for ``max_outage``.
+
+A *backlog* is the messages that wait for a link or a subscriber while it is down. `configured` has the records of the
+links in brokers' files, by their ids. A *written* link is one that the topology file declares.
 """
 
 from __future__ import annotations
@@ -177,7 +180,7 @@ def subscriber_backlogs(finder: RouteFinder, routes: Iterable[RouteEnds]) -> lis
 
 
 def is_covered(finder: RouteFinder, requirement: Requirement, subscriber: Subscriber) -> bool:
-    """Return whether ``max_outage`` applies to a subscriber's own connection, as the module describes."""
+    """Return whether ``max_outage`` applies to a subscriber's own connection (see `subscriber_backlogs`)."""
     if subscriber.client is not None:
         return True
     local = [broker for broker in requirement.publishers if finder.share_stores(broker, subscriber.broker)]

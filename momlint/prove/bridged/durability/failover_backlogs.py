@@ -2,6 +2,13 @@
 
 The backlog may go to a standby from which it does not reach the subscribers, and `backlog_moves` finds those routes. Or
 the link may leave a backlog at each address and get old messages again, and `ReplaySearch` finds those links.
+
+For example, a shop sends ``sales`` to ``hub-a``, with the standby ``hub-b``. While the link is down, the shop queues
+its sales. It then connects to ``hub-b`` and sends them there. If no link leads from ``hub-b`` to the subscriber at
+``hub-a``, the backlog is *stranded*.
+
+A *move* replaces the receiver (`at_head`) or the sender of some arcs with a standby. Sets of publishers and origins are
+integers with one bit per broker.
 """
 
 from __future__ import annotations
@@ -245,6 +252,8 @@ class ReplaySearch:
     For example, a shop subscribes to prices at ``hub-a``, and at ``hub-b`` while the first hub is unreachable. It
     leaves a session at each hub, and both sessions keep queueing. After each move, the shop gets the prices that the
     other hub has already delivered. The search therefore connects such a link to all its addresses at once.
+
+    Iterate `replays` once, and then read `is_finished`.
     """
 
     def __init__(self, net: BridgedNetwork, configured: Mapping[str, LinkDurability]) -> None:
@@ -258,6 +267,7 @@ class ReplaySearch:
             hubs = frozenset((arc.tail, *standbys_of(net, arc, arc.tail))) - {arc.head}
             if len(hubs) > 1 and _may_reach_subscriber(net, arc):
                 self._hubs[number] = hubs
+        #: The sets of addresses that have no replay yet.
         self._unreported = set(self._hubs.values())
         self._steps = 0
         #: Whether the search has ended within its limits.
@@ -349,6 +359,7 @@ class ReplaySearch:
                     replaying.add(step)
         if not replaying:
             return {}
+        # These links queue no message with QoS 0, so omit the steps that lower a message to it.
         if all(self._durability(network, step).needs_qos for step in replaying):
             topic_class = replace(topic_class, steps=keeping_qos)
         origins = _origins_by_step(Arrivals(network.net, topic_class, publishers))

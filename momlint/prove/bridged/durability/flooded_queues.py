@@ -49,6 +49,7 @@ def _endless_arcs(outcomes: Outcomes, analysed: AnalysedClass) -> Iterator[int]:
         return
     search = StateSearch(outcomes.net, topic_class, Guards(), MAX_STATES + len(outcomes.net.arcs))
     search.explore([topic_class.origin])
+    # The paths to a state can be counted unless it lies on or behind a cycle.
     finite = {state for state, _, _ in search.graph.count_paths(1)}
     untaken: dict[Junction, list[Move]] = {}
     for state, copy in enumerate(search.copies):

@@ -8,6 +8,10 @@ crosses, and once for each copy. The entries that all filters treat alike are fo
 
 `Loads` has the sums for the links, and `StreamLoads` those for the JetStream streams. `crossings_of` counts the copies
 of one message. If links have standby addresses, `placements` lists the networks in which to count.
+
+A *traffic* is one entry or publication with its rate. A *group* is the traffic that is followed together. Queues get
+numbers in the order of their first use, and a bit set of queues has one bit for each number. `QueueCounts` adds the
+counts of all queues with a few operations on integers.
 """
 
 from __future__ import annotations
@@ -50,7 +54,11 @@ Queue: TypeAlias = tuple[Hashable, int]
 
 
 class Loads:
-    """The loads of all queues. `connections` has the connection of each arc. Raises `TooLarge`."""
+    """The loads of all queues. `connections` has the connection of each arc. Raises `TooLarge`.
+
+    The constructor does all the work. It groups the traffic, counts the copies that one message of each group puts into
+    each queue, and multiplies them by the rates.
+    """
 
     def __init__(self, net: BridgedNetwork, connections: Sequence[Hashable]) -> None:
         self._net = net = with_demand(net, requirements_of(net))
@@ -59,6 +67,7 @@ class Loads:
         self._numbers: dict[Queue, int] = {}
         traffic = traffic_of(net)
         self._streams = _shared_streams(net, traffic)
+        #: The groups, by the number of the stream that they share with other filters, or None, and by `_kind`.
         self._groups: dict[tuple[int | None, Hashable], _TrafficGroup] = defaultdict(_TrafficGroup)
         for each in traffic:
             self._groups[self._streams.get(each.entry.topic.filter), self._kind(each.entry)].members.append(each)
@@ -69,6 +78,7 @@ class Loads:
             self._count_in_streams()
         #: The loads, in messages per `_period` seconds.
         self._totals = QueueCounts()
+        #: Every rate is a whole number of messages in this many seconds, so the sums need no fractions.
         self._period = lcm(*{each.rate.denominator for each in traffic if each.rate is not None})
         #: The bit sets of the queues that get traffic without a rate, and of those behind a cycle.
         self._unrated = self._endless = 0
@@ -115,7 +125,11 @@ class Loads:
         return [*renames], PrefixIndex(map(prefix_of, renames)), renaming
 
     def _kind(self, entry: Requirement) -> Hashable:
-        """Return a value that is equal only for entries whose topics every link treats alike."""
+        """Return a value that is equal only for entries whose topics every link treats alike.
+
+        It is the set of the filters that match all its topics. If a filter matches only some of them or renames them,
+        the value is the entry's own filter.
+        """
         net = self._net
         own = entry.topic.filter if entry.publication is None else (entry.publication.pattern, entry.topic.filter)
         if net.asks or net.has_several_prefixes:
@@ -159,6 +173,7 @@ class Loads:
 
     def _count_in_streams(self) -> None:
         """Count a message in each queue that reads its stream, even if the link filters the message out."""
+        # Bit sets of queues: those at each sender, and those that take any message of each stream.
         leaving: dict[int, int] = defaultdict(int)
         for (_, sender), number in self._numbers.items():
             leaving[sender] |= 1 << number
@@ -180,6 +195,7 @@ class Loads:
                 group.crossings[origin] = group.crossings[origin].at_least(in_stream)
 
     def _add_up(self) -> None:
+        """Multiply the copies by the rates. Those with one rate are added first, so each rate needs one product."""
         by_rate: dict[int, QueueCounts] = defaultdict(QueueCounts)
         for group in self._groups.values():
             rates: dict[tuple[int, ...], int] = defaultdict(int)
@@ -469,7 +485,12 @@ def crossings_of(placement: LoadNetwork, arrivals: Arrivals, queue_of: Callable[
 
 
 class _Sums:
-    """A graph of sums and maxima. Its first nodes are the message states."""
+    """A graph of sums and maxima. Its first nodes are the message states.
+
+    The value of a node is the sum of its `_parts`, or their maximum if it is in `_maxima`. The node of a move adds one
+    copy in the queue of that move. A *junction* holds the moves that some states share, and each of those states has
+    one *barred* group of moves, which split horizon forbids.
+    """
 
     def __init__(self, placement: LoadNetwork, arrivals: Arrivals, queue_of: Callable[[int, int], int]) -> None:
         self._placement = placement
@@ -517,6 +538,7 @@ class _Sums:
             for barred, own in parts.items():
                 own.extend(node for group in nodes if group != barred for node in nodes[group])
         else:
+            # Each state gets the sum over the groups before its barred one, and then that over the groups after it.
             for order in (groups, reversed(groups)):
                 earlier: list[int] = []
                 for group in order:

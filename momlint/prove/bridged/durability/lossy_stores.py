@@ -147,6 +147,7 @@ class LossyStores:
         remote = (end for end in requirement.subscribers if not is_covered(self._finder, requirement, end))
         for held in self._finder.stores.read(requirement._replace(subscribers=tuple(remote))):
             for limit in self._of_store(held.store):
+                # A message has at least one byte, so a limit in bytes is compared with the number too.
                 if limit.unit and limit.amount < need:
                     why = phrase("limit-below-arriving-backlog", name=limit.name, limit=limit.text, need=f"{need:,}")
                     yield LossySetting(limit.place, why, "raise the limit above that backlog, or remove it")

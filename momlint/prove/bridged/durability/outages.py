@@ -13,6 +13,18 @@ A step's durability is ``kept``, ``lost`` or ``unknown``. A link that lowers a m
 lose it, if they keep only messages with a higher QoS.
 
 With ``max_outage``, a message that has waited for a link also needs room in each queue from there on (see `queues`).
+
+For example, ``shop`` sends ``sales`` to ``hq`` over a link that keeps nothing, and also through ``hub`` over two
+durable links. The direct link is a *weak step* of the shortest path. The search takes that connection down, and finds
+that the message still arrives through ``hub``. Without that second path, the route is a `Risk`.
+
+`check_link_outages` is the entry point. `find_risks` runs an `OutageCheck` for any `Hazard`, so `restarts` uses it too.
+`Isolation` is a shortcut for the search of one outage. `may_need_lossy_link` and `pulled_from_standbys` answer two
+separate questions about the routes after a failure.
+
+A *spot* is a broker with the name that a topic has there. A subscriber is known by its `number`, which is its position
+in the requirement. A set of publishers or origins is an integer with one bit per broker. A *setting* is the edit that a
+risk needs, and each gets one finding. A *claim* is a result for the solver to confirm.
 """
 
 from __future__ import annotations
@@ -51,7 +63,7 @@ MAX_FINDINGS = 200
 #: Examines the routes of one class that survive every outage. It gets a bit set of publishers for each subscriber.
 SurvivorCheck: TypeAlias = Callable[["OutageCheck", Requirement, Followed, Mapping[int, int]], None]
 
-#: The search gives up after this many steps.
+#: `Isolation` gives no answer after this many steps, and the forward search decides instead.
 MAX_STEPS = 100
 
 
@@ -260,14 +272,19 @@ def _checked(
 
 
 class OutageCheck:
-    """Finds the risks of one hazard. Its attributes become the fields of `Risks`."""
+    """Finds the risks of one hazard. Call `add` for each topic class of each requirement.
+
+    `risks` has an example for each setting, and `at_risk` and `avoided` are `Risks.links` and `Risks.avoided`.
+    """
 
     def __init__(self, net: BridgedNetwork, hazard: Hazard, cross_check: CrossCheck) -> None:
         self.risks: dict[Hashable, Risk] = {}
         self.at_risk: dict[tuple[str, str], str] = {}
         self.avoided: set[Hashable] = set()
+        #: The number of `risks` in each state, ``lost`` or ``unknown``.
         self._counts: Counter[str] = Counter()
         self._most = most_findings(net, MAX_FINDINGS)
+        #: `Risk.routes` for each setting. A risk shares this mapping, so it also gets the routes that come later.
         self._routes: dict[Hashable, dict[tuple[str, Subscriber], int]] = defaultdict(lambda: defaultdict(int))
         self.net = net
         self._connections = hazard.connections
@@ -301,12 +318,16 @@ class OutageCheck:
             nearest = arrivals.paths_from(source, towards_subscribers)
             outages = _Outages(self, isolation, source, has_forks=guarantees is not None)
             for number, spots in followed.accepted.items():
+                # The requirement has failed, and no further finding can be reported.
                 if self._counts["lost"] >= self._most and (key, "lost") in self.at_risk:
                     return {}, iter(claims)
+                # The route fails without an outage, which MOM803 reports.
                 if not origins.get(number, 0) >> source & 1:
                     continue
                 paths = guarantees.paths(source, number, self._lowers) if guarantees else [nearest.to_nearest(spots)]
                 for path, step, cause, stated, after_notice in chain.from_iterable(map(self._weak_steps, paths)):
+                    # If the requirement and the setting are both on record, the route counts as exposed without a
+                    # search.
                     is_settled = (key, stated.state) in self.at_risk and self._is_settled(cause, stated)
                     if not is_settled and outages.delivers(step, spots, certainly=True, after_notice=after_notice):
                         self.avoided.add(self.connection(step))
@@ -375,6 +396,7 @@ class OutageCheck:
 
     def _weak_steps(self, path: Path) -> Iterator[_Weakness]:
         """Yield each step of a path that may not keep its message, or may pass it to another link."""
+        # The latest step that lowers the message to QoS 0, or may.
         lowering: Step | None = None
         for step in path:
             durability = self.durability_of(step)
@@ -455,7 +477,11 @@ class OutageCheck:
 
 
 class _Outages:
-    """Finds where the messages of one class and publisher arrive after each outage."""
+    """Finds where the messages of one class and publisher arrive after each outage.
+
+    `_reached` caches the spots by connection and by `certainly`. With forks, reaching a spot is not enough, because the
+    message must do so under every choice. That case has no cache.
+    """
 
     def __init__(self, check: OutageCheck, isolation: Isolation, source: int, *, has_forks: bool) -> None:
         self._check = check
@@ -534,6 +560,7 @@ def _keeps(durability: Durability, is_lowered: bool, certainly: bool) -> bool:
 
 
 def _setting(cause: Step, durability: Durability) -> Hashable:
+    """Identify the edit that a risk needs: the place of its setting, or else its arc."""
     return durability.state, durability.location or cause.arc
 
 

@@ -11,6 +11,13 @@ the outage of the first link therefore needs room at ``shop`` and at ``hub``, an
 
 Usually every queue on the way to a subscriber has room, and no outage is searched. Otherwise `OutageCheck.follow` tries
 the routes through each short queue, the largest need first, until one of them loses its messages there.
+
+A `Room` is the result for one queue and one length of outage. Its `need` is the number of messages in that outage, and
+it is *short* if a limit is too low. A *spot* is a broker with the name that a topic has there. A subscriber's `number`
+is its position in the requirement.
+
+`_ClassCheck` runs the search for one topic class. `_Passage` tells `OutageCheck.follow` which queues have room, and
+`Approaches` finds the steps that lead to a subscriber.
 """
 
 from __future__ import annotations
@@ -62,7 +69,11 @@ _Steps: TypeAlias = dict[BrokerTopic, tuple[Step, ...]]
 
 
 class Overflows:
-    """Collects the results for all requirements. `written` returns what identifies the written entry of a place."""
+    """Collects the results for all requirements. `written` returns what identifies the written entry of a place.
+
+    `of_link` returns one object for equal questions, and keeps it alive. The `int` keys of `relied_on` and `arriving`
+    are therefore the `id` of a room.
+    """
 
     def __init__(self, queues: Queues, written: Callable[[Place], Hashable]) -> None:
         self.queues = queues
@@ -250,6 +261,7 @@ class Overflow(NamedTuple):
 
 
 def _rank(room: Room) -> tuple[object, ...]:
+    """Order the rooms so that the one to report is highest: a certain loss, and then the largest need."""
     return room.state == "lost", room.need, seconds_of(room.outage), not room.is_for_subscribers
 
 
@@ -388,6 +400,7 @@ class _ClassCheck:
         for connection in connections:
             if self._down is not None and connection not in self._down:
                 continue
+            # The message must arrive before the sender notices the outage, and also after it turns to other links.
             phases = [(net, topic_class)]
             if connection in check.rerouting.substitutes:
                 phases.append(check.rerouting.after_notice(topic_class, source, connection))
@@ -417,12 +430,16 @@ class _ClassCheck:
         path = paths.to_nearest([spot]) if spot in paths.spots else ()
         walk = (source, *(net.arcs[step.arc].head for step in path), room.arc.head)
         subscriber = net.owners[self._requirement.subscribers[number].broker]
+        # The nodes of the clients are numbered after the brokers. Omit them.
         walk = tuple(node for node in walk if node < len(self.results.queues.net.outs))
         return Overflow(self._requirement, subscriber, net.language.text(self.followed.topic_class.example), walk, room)
 
 
 class _Passage:
-    """The `BacklogRoom` of one route. With `certainly`, a queue of unknown room has none."""
+    """The `BacklogRoom` of one route. With `certainly`, a queue of unknown room has none.
+
+    `full` collects the queues that have stopped a copy during `delivers`.
+    """
 
     def __init__(self, check: _ClassCheck, subscriber: int, *, certainly: bool) -> None:
         self._check = check
@@ -459,7 +476,11 @@ class _Passage:
 
 
 class Approaches:
-    """Finds the steps that lead towards some spots, by searching the states of `arrivals` backwards."""
+    """Finds the steps that lead towards some spots, by searching the states of `arrivals` backwards.
+
+    A *state* is a copy at a spot. A *junction* holds the moves that some states share, and each of those states has one
+    *barred* group of moves, which split horizon forbids.
+    """
 
     def __init__(self, arrivals: Arrivals) -> None:
         self._graph, self._copies = arrivals.search.graph, arrivals.search.copies
@@ -518,6 +539,7 @@ class Queues:
         self.net = net
         self._connections = connections
         self.has_files = has_files
+        #: It keeps the error too, so that a count which is too large is tried only once.
         self._loads: Loads | TooLarge | None = None
         self.stores = RequiredStores(net)
 
@@ -719,6 +741,7 @@ class Queues:
 
     @staticmethod
     def _compared(room: Room) -> Room:
+        """Set the state of a room from its need and its limits. A limit in bytes may replace `max_messages`."""
         if room.max_bytes is not None and (room.is_unrated or (room.max_bytes.amount or 0) < room.need):
             room = room._replace(max_messages=_lowest([room.max_messages, _configured(room.max_bytes)]))
         if any(map(room.is_short, LIMIT_KEYS)):

@@ -106,6 +106,8 @@ class RestartResult(NamedTuple):
 
 
 class _Search:
+    """Finds the exposures of one topology. Call `assumed` after `at_subscribers`, which adds to its result."""
+
     def __init__(
         self, net: BridgedNetwork, configured: Mapping[str, LinkDurability], cross_check: CrossCheck, ledger: Ledger
     ) -> None:
@@ -113,6 +115,7 @@ class _Search:
         self._cluster_of = {node: cluster for cluster in net.topology.clusters for node in cluster.nodes}
         self._required = RequiredStores(net)
         self._assumed: set[str] = set()
+        #: The stores that hold the backlog of each link, by its id.
         self._backlogs: dict[str, list[tuple[Cluster, Store]]] = defaultdict(list)
         for cluster in net.topology.clusters:
             for store in cluster.stores:
@@ -178,6 +181,7 @@ class _Search:
             for key, state in risks.links:
                 self.record(key, state)
             yield from (self._exposure(risk, weaknesses[risk.step.arc]) for risk in risks.examples)
+            # Another path makes up for the restart of these brokers. That path must also survive its own outages.
             for broker in sorted(map(str, risks.avoided)):
                 lost = {arc: weakness for arc, weakness in weaknesses.items() if weakness.broker == broker}
                 yield from self._during_outages(requirements, lost)

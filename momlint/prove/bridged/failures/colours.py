@@ -7,6 +7,9 @@ once.
 
 If many colours or bases remain, the solver rules out what it can in `screen_colours`. `ScreenedLevels` does the same
 for many service levels.
+
+A *colour* is a declared failure scenario, and a *leaf* is a broker that forwards nothing for others. A *chain* is a
+path of working links, whatever their filters. A colour exempts the routes that have none (see `exemptions`).
 """
 
 from __future__ import annotations
@@ -53,7 +56,11 @@ MANY_LEVELS = 8
 
 
 class Bases:
-    """Checks the colours of one topology through their bases. Methods raise `TooLarge` or `ReplayError`."""
+    """Checks the colours of one topology through their bases. Methods raise `TooLarge` or `ReplayError`.
+
+    Call `screen` first, if at all. Then ask `needs_fault_search` and `in_colour` about each colour. Both use the
+    solver's result if there is one, and otherwise the result of the base. A *fault* is a loop or a duplicate.
+    """
 
     def __init__(
         self, outcomes: Outcomes, colours: Sequence[Scenario], survival: Survival, failovers: FailoverSearch
@@ -87,6 +94,7 @@ class Bases:
         screened = self._screening_of(scenario)
         if screened is not None:
             at_risk = screened.at_risk(self._outcomes, scenario)
+            # The screening does not cover a publisher that moves to a forbidden broker, because it crosses no link.
             if base is None or at_risk or self._survival.moves_to_forbidden(scenario):
                 return self._survival.in_colour(scenario, at_risk)
         elif base is None or self._ask(base, scenario, "violations"):
@@ -154,6 +162,7 @@ class Bases:
         chains = self._kept_chains.get(base)
         if chains is None and len(self._kept_chains) < _MAX_KEPT:
             chains = self._kept_chains[base] = self._chains(base, self._required(base, scenario))
+        # A chain may pass a leaf with several neighbours, so its failure may also cut the routes of other brokers.
         if chains is None or not chains.passable.isdisjoint(leaves):
             exemptions = ScenarioExemptions(scenario)
             return exemptions, exemptions.count(all_routes)
@@ -241,8 +250,9 @@ class _Result(NamedTuple):
 class _Chains(NamedTuple):
     """The chains of links in a base.
 
-    `sources` has the brokers from which links lead to each broker. `broken` has the positions of the routes and their
-    subscribers that the base may exempt. `passable` has the failing leaves that have several neighbours.
+    `sources` has, for each broker, the bit set of the brokers from which links lead to it. `broken` has the routes that
+    the base may exempt, each as (position in `Survival.all_routes`, position among the subscribers of that group).
+    `passable` has the failing leaves that have several neighbours.
     """
 
     sources: Sequence[int]
@@ -252,7 +262,10 @@ class _Chains(NamedTuple):
 
 @dataclass(frozen=True, eq=False)
 class _Base:
-    """The failures that some colours share. `leaves` holds the further brokers that fail in each of those colours."""
+    """The failures that some colours share. `leaves` holds the further brokers that fail in each of those colours.
+
+    The keys of `leaves` are the names of the colours.
+    """
 
     failed: tuple[FailureUnit, ...]
     leaves: dict[str, frozenset[int]] = field(default_factory=dict)
@@ -301,7 +314,10 @@ class ScreenedColour(NamedTuple):
     requirements: Sequence[Requirement]
 
     def at_risk(self, outcomes: Outcomes, scenario: Scenario) -> Sequence[Requirement]:
-        """Return those `requirements` in whose signature something fails. The others fare as in normal operation."""
+        """Return those `requirements` in whose signature something fails. The others fare as in normal operation.
+
+        The `Signature` of a requirement lists the brokers and connections that its topics may cross, in any failure.
+        """
         if outcomes.ways.choices:
             return self.requirements
         failed = scenario.units

@@ -9,6 +9,11 @@ the core, and those that `LostStreams` accepts.
 
 `RequiredPublishers` tells the search which publishers must reach each subscriber. `RouteCensus` counts the exempt
 routes for the verdict.
+
+An `int` that holds several brokers, such as `publishers`, is a bit set: bit n stands for broker n. A negative value is
+a complement, so ``~bit_set(unprotected)`` has all other brokers. The *home* of a client is its broker in normal
+operation, and its *server* is its broker after the failure. A client is *stranded* if it has no server. The *core* is
+the protected brokers that relay. `momlint.prove.exemptions` states the rule of ``unprotected`` for one route.
 """
 
 from __future__ import annotations
@@ -46,7 +51,7 @@ from momlint.prove.bridged.loops.search import Outcomes
 from momlint.prove.conclusions import Ledger
 from momlint.prove.exemptions import ClientLosses, CutRoutes, RouteEnds, core_of, separate_entries
 
-#: The search for idle items visits at most this many brokers and arcs.
+#: The search for items of ``unprotected`` that exempt no route visits at most this many brokers and arcs.
 _MAX_IDLE_WORK = 300_000
 
 #: Why the tolerated failures leave no route to check.
@@ -76,6 +81,7 @@ class RequiredPublishers:
         linked = self.exemptions.sources[broker]
         if self.scenario.colour is not None:
             return linked | self._moved(key).get(broker, 0)
+        # A tolerated failure also requires a route without a chain, unless it cuts an unprotected end off the core.
         publishers, subscribers = self._protected_ends(key)
         is_cut_off = not (subscribers >> broker & 1 or self.exemptions.reached_from_core >> broker & 1)
         if is_cut_off:
@@ -290,6 +296,7 @@ class ScenarioExemptions:
         server = moved.subscribers.get(home, home)
         if server is None:
             return 0
+        # If the subscriber's end is protected, only the route of an unprotected publisher can be exempt.
         is_unprotected = unprotected >> home & unprotected >> server & 1
         if not is_unprotected:
             publishers &= unprotected
@@ -325,6 +332,8 @@ class ScenarioExemptions:
         failed_ends = (home,) if home in moved.subscribers else ()
         accepted = self.cut_off(publishers, home) if self._may_cut_off else 0
         publishers &= ~accepted
+        # A route stays required if it would have a chain with its home brokers working. The failover has broken it.
+        # First come the publishers that work, and then those that have moved.
         cut_off = publishers & ~self._down & ~reaching
         required = cut_off & self._sources_with(failed_ends)[home] if cut_off and failed_ends else 0
         exempt = accepted | (cut_off ^ required) | (publishers & self._stranded_publishers)
@@ -341,6 +350,7 @@ class ScenarioExemptions:
 
 
 def _without_target(moves: Mapping[int, int | None]) -> int:
+    """Return the bit set of the failed brokers whose clients nothing takes over."""
     return bit_set(broker for broker, target in moves.items() if target is None)
 
 
@@ -421,6 +431,7 @@ def _sources(net: BridgedNetwork) -> list[int]:
     head_of = [arc.head for arc in net.arcs].__getitem__
     heads = {broker: [*map(head_of, outs)] for broker, outs in enumerate(net.outs)}
     sources = [0] * len(heads)
+    # In this order, every link into a component is seen before the component itself.
     for component in reversed(strong_components(heads, range(len(heads)))):
         reaching = 0
         for broker in component:
@@ -498,6 +509,7 @@ class RouteCensus:
             if not self._outcomes.has_entry(need.entry):
                 continue
             local = 1 << need.broker
+            # A broker is no publisher for its own subscription, unless a failover may separate its clients.
             publishers = sources.get(number, 0) & (-1 if need.broker in split else ~local)
             if publishers or not (need.local or need.required):
                 subscriber = (Binding if need.local else Subscriber)(need.broker, need.place)
@@ -608,7 +620,7 @@ def idle_unprotected(net: BridgedNetwork, requirements: Sequence[Requirement]) -
 
 
 def _exempt_ends(net: BridgedNetwork, requirements: Sequence[Requirement]) -> Iterator[int]:
-    """Yield sets of brokers at which an exempt route may have an end, or its stream."""
+    """Yield bit sets of brokers at which an exempt route may have an end, or its stream."""
     topology, publishers_of = net.topology, _publishers_by_subscriber(net, requirements)
     assert topology.tolerate is not None
     placements = {topic.placement for topic in topology.topics}

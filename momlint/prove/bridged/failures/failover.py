@@ -3,6 +3,10 @@
 A *move* connects a link to a standby broker. A *pick* is the broker that an address leads to, if it can lead to
 several. Removing a link creates no loop or duplicate, so only a scenario that puts a link to new use needs a search.
 
+A *fault* is a loop or a duplicate. A *way* is a set of picks, and a *leaf* is a broker that forwards nothing for
+others. A *suspect* is a place that may have a fault if every filter matches (see `Reduction`). A move is stored as the
+new arcs, by the numbers of the arcs that they replace.
+
 `FailoverSearch` selects those scenarios. `leaking_moves` finds the moves that violate ``never``.
 """
 
@@ -44,12 +48,13 @@ class FailoverSearch:
         self._outcomes = outcomes
         self._net = outcomes.net
         self._pruner = pruner
-        #: The results of `_has_suspects`, by the positions of the arcs between the brokers that are no leaves.
+        #: The results of `_has_suspects`, by the (number, tail, head) of each arc between brokers that are no leaves.
         self._suspect_cores: dict[tuple[tuple[int, int, int], ...], bool] = {}
 
     def may_add_faults(self, scenario: Scenario) -> bool:
         """Return False if a scenario certainly has no loop or duplicate that normal operation lacks."""
         normal, after = self._net, scenario.net
+        # A client that has moved may publish into a fault, or receive from one, at its new broker.
         if (after.published, after.wanted) != (normal.published, normal.wanted):
             return True
         if after.entry_subscribers != normal.entry_subscribers:
@@ -57,6 +62,7 @@ class FailoverSearch:
         moved = {number for number, arc in scenario.changed.items() if arc is not None}
         if scenario.enables_parallel_links:
             return True
+        # Without a reduction, the topology is small, and any moved link gets the search.
         if not moved or self._outcomes.reduction is None:
             return bool(moved)
         # Search the shape of the topology, without the leaves that the scenario does not change.
@@ -159,7 +165,12 @@ class FailoverSearch:
         return self._suspect_cores[key]
 
     def shape_of(self, move: Mapping[int, Arc]) -> Hashable:
-        """Return a key that the moves of a large topology share if they differ only by an exchange of twins."""
+        """Return a key that the moves of a large topology share if they differ only by an exchange of twins.
+
+        *Twins* are brokers that forward nothing, and that have the same links and clients. The key of such a broker's
+        move has its role, the positions of the moved arcs among its own, and the standby. Any other move has a key of
+        its own.
+        """
         number, arc = next(iter(move.items()))
         rim, before = self._pruner.rim, self._net.arcs[number]
         edge, standby = (arc.tail, arc.head) if arc.tail == before.tail else (arc.head, arc.tail)

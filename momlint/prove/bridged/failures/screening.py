@@ -1,7 +1,13 @@
 """Asks the solver which subjects any tolerated failure can affect. The search for suspects leaves out all others.
 
 A *subject* is a block of requirements, a large group of requirements with one signature, or the absence of new loops
-and duplicates. A subject is *at risk* if the solver finds a failure for it.
+and duplicates. Their kinds are ``requirements``, ``alike`` and ``faults``. A subject is *at risk* if the solver finds a
+failure for it. A *suspect* is a failure that the graph engine must then search.
+
+Requirements have one *signature* if they differ only in their names, as ``sales/1`` from ``shop-1`` and ``sales/2``
+from ``shop-2`` do. The *parts* of a signature are the brokers and connections that its topics may cross. A *port* is a
+broker with a topic prefix. A graph of ports is cheaper than one of topic classes, but may have faults that no topic
+has.
 
 A *task* asks about some subjects of one kind, in one share of the failures. One process runs one task for each kind.
 Workers run more and smaller tasks. The subjects at risk are the same, because they do not depend on the division.
@@ -83,7 +89,10 @@ class SuspectCriteria(NamedTuple):
 
 
 class Screening:
-    """The subjects of some criteria. `model` describes their failures. With `by_group`, each is a single group."""
+    """The subjects of some criteria. `model` describes their failures. With `by_group`, each is a single group.
+
+    `risks` runs the whole screening. A `ScreeningSpread` calls `tasks`, and then `answer` on its workers.
+    """
 
     def __init__(
         self, outcomes: Outcomes, criteria: SuspectCriteria, model: FailureModel, *, by_group: bool = False
@@ -94,8 +103,10 @@ class Screening:
         #: The large groups of alike requirements, by the position of their first.
         self._groups = {} if criteria.by_level else _large_groups(outcomes, criteria.requirements, model)
         grouped = {position for group in self._groups.values() for position in group}
+        #: The positions of the requirements outside those groups.
         self._others = [position for position in range(len(criteria.requirements)) if position not in grouped]
         self._may_add_faults = criteria.known is not None and moves_anything(model) != NEVER
+        #: The most units that can fail at once.
         self._failures = sum(budget.limit for budget in model.budgets)
 
     def risks(self, spread: ScreeningSpread | None) -> Risks:
@@ -151,6 +162,7 @@ class Screening:
         else:
             if risks is not TIMED_OUT:
                 return risks
+        # The task has reached a limit. A single requirement is now overdue, and a larger task is divided.
         if key is not None:
             return Risks(overdue={positions[0]: limits.overdue[key]})
         if not positions:
@@ -178,6 +190,7 @@ class Screening:
         goals = Goals(Graphs(model), with_cuts=criteria.with_cuts)
         if criteria.normal is not None:
             goals.add_requirements(requirements, criteria.normal)
+        # The *need* of a goal is a further condition that a failure must meet to count for it.
         need_of = _needs_of_levels(requirements, model) if criteria.by_level else {}
         needs = {name: need_of.get(goal.key, ALWAYS) for goal, name in goals.names.items()}
         session = self._open(task, ToleranceQuery(model, merged(goals.deliveries), goals=needs, faults_need=NEVER))
@@ -186,6 +199,7 @@ class Screening:
         }
         risks, names = Risks(), [*needs]
         subjects = [subject_of[goal.key] for goal in goals.names]
+        # Each witness puts at least one subject at risk. Switch off the goals of those subjects, and ask again.
         while (witness := session.find()) is not None:
             at_risk = witness.true(names)
             if not risks.kinds:
@@ -239,7 +253,7 @@ class Screening:
         add_port_faults(query)
         if not query.copies:
             return Risks()
-        # Only a class shows which copies belong to a known loop.
+        # Only a class shows which copies belong to a known loop, so skip the query about the ports if there is one.
         session = None if known.looping else load()
         if session is not None and session.find() is None:
             return Risks()
@@ -262,6 +276,8 @@ class ScreeningTask(NamedTuple):
     """Some subjects of one kind, in share number `share` of `shares` of the failures.
 
     Each subject lists the positions of its requirements in the criteria. An ``alike`` one lists only its first.
+
+    The units of failure are divided into consecutive shares, and a failure belongs to the share of its first unit.
     """
 
     kind: SubjectKind
@@ -323,7 +339,11 @@ def _share_of(task: ScreeningTask, model: FailureModel) -> range:
 
 
 def _large_groups(outcomes: Outcomes, requirements: Sequence[Requirement], model: FailureModel) -> dict[int, list[int]]:
-    """Return the positions of each large group with one signature in which the same numbered parts may fail."""
+    """Return the positions of each large group of alike requirements, by the position of its first.
+
+    Equal signatures are not enough. Their corresponding parts must be able to fail in place of each other (`exposure`),
+    and the links around them must exempt the corresponding routes (`Surroundings`).
+    """
     if len(requirements) < MANY_ALIKE:
         return {}
     exposure = cache(model.exposure)

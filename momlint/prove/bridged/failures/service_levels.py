@@ -1,5 +1,8 @@
 """Checks the service levels of a bridged topology, each under its own failures.
 
+A *service level* is the entries of ``topics`` that have the same ``tolerate``. The *widest* level has the failures of
+all levels. It alone checks loops, duplicates and ``never``, so the other levels check only their deliveries.
+
 A level shares the network and the search of normal operation with the others. All entries stay in its topology, because
 their subscribers create demand. Only its list of requirements differs.
 """
@@ -55,6 +58,7 @@ def _covers(tolerate: Tolerate, combined: Tolerate) -> bool:
 
 
 def _of_level(outcomes: Outcomes, listed: RequirementList, level: ServiceLevel, *, is_widest: bool) -> Outcomes:
+    """Return the searches under the failures of a level, with only the requirements that it checks."""
     keys, net = level.keys, outcomes.net
     required = []
     for requirement in listed.required:

@@ -5,7 +5,16 @@ normal operation: with `TreeBranches` in a tree, and with `Outages` where there 
 know nothing of budgets, ``never``, clients, choices or a takeover.
 
 A *delivery* is a pair of a publishing broker and a subscription. `Deliveries` maps the position of each subscription in
-`BridgedNetwork.wanted` to its publishers, as an integer with one bit per broker.
+`BridgedNetwork.wanted` to its publishers, as an integer with one bit per broker. The code calls a subscription a
+*need*, its position a `number`, and its publishers `sources`. The reverse map, `by_source`, has an integer with one bit
+per subscription for each publisher. It is the shorter form if many subscriptions lose one publisher.
+
+The module has four parts:
+
+1. `single_points_of_failure` tries each failure. `Shortcuts.after_tolerated` serves those that ``tolerate`` covers.
+2. `NormalDeliveries` lists what normal operation delivers, and runs the full search if no shortcut applies.
+3. `TreeBranches` reads the loss from the shape of a tree.
+4. `Outages` follows the affected topic classes again, each in its `_ClassGraph`.
 """
 
 from __future__ import annotations
@@ -49,7 +58,10 @@ _WIDE = 200
 
 
 class Shortcuts:
-    """The single failures whose effect on some deliveries needs no search. Raises `TooLarge`."""
+    """The single failures whose effect on some deliveries needs no search. Raises `TooLarge`.
+
+    Ask `decides` before you call `loss` or `may_have_other_topics`.
+    """
 
     def __init__(self, outcomes: Outcomes, deliveries: NormalDeliveries) -> None:
         net = outcomes.net
@@ -203,7 +215,7 @@ class NormalDeliveries:
     def __init__(self, net: BridgedNetwork, requirements: Sequence[Requirement], normal: DeliveryVerdict) -> None:
         self.sources: Deliveries = defaultdict(int)
         self._requirements = [_only_delivery(entry) for entry in requirements if entry.subscribers]
-        #: For each requirement, its subscribers with their positions in `BridgedNetwork.wanted` and their publishers.
+        #: By the key of each requirement: (subscriber, its position in `BridgedNetwork.wanted`, bit set of publishers).
         self._routes: dict[str, list[tuple[Subscriber, int, int]]] = defaultdict(list)
         #: The keys in `_routes` of each `Need.entry`.
         self._keys_by_entry: dict[str | None, set[str]] = defaultdict(set)
@@ -336,6 +348,7 @@ def loss_of(
         remaining = numbers
         while remaining:
             firsts.append((source, next(members_of(remaining))))
+            # One subscription stands for its entry in `Loss.needs`, so skip the others.
             remaining &= ~alike[firsts[-1][1]]
     firsts.sort()
     return Loss(firsts[0], pairs, [number for _, number in firsts]) if pairs else None
@@ -347,6 +360,9 @@ class TreeBranches:
     A branch is a broker of a tree and all brokers below it. Every path into or out of a branch uses the link at its
     root. A failure there interrupts exactly the deliveries with one end in the branch, provided that no delivery
     depends on a detour out of the branch and back.
+
+    For example, with ``cloud`` above ``hub`` and ``hub`` above two shops, the loss of the link between ``hub`` and
+    ``cloud`` stops the deliveries between ``cloud`` and the other three. Those between the shops remain.
     """
 
     def __init__(self, net: BridgedNetwork, coverage: PublicationCoverage, delivered: Deliveries) -> None:
@@ -357,8 +373,9 @@ class TreeBranches:
         #: The subscriptions at each broker.
         self._needs: dict[int, list[int]] = defaultdict(list)
         self._children: dict[int, set[int]] = defaultdict(set)
-        #: The brokers below each connection, and the units whose failure needs a search.
+        #: The child at the lower end of each connection. It has several if the connection serves several brokers.
         self._below: dict[str, set[int]] = defaultdict(set)
+        #: The units whose failure the trees do not decide.
         self._searched: set[str | int] = {end for link in net.topology.links for end, _ in link.alternatives}
         self._alike = _by_topic(net)
         self._transpose()
@@ -367,6 +384,8 @@ class TreeBranches:
 
     def _transpose(self) -> None:
         """Fill `_targets`. It may pair a broker with its own subscriptions, which no failure separates from it."""
+        # `groups` maps a set of publishers to its subscriptions. If every site publishes and subscribes to one filter,
+        # the sets differ only in the subscriber's own broker. Adding that broker makes them one group.
         groups: dict[int, int] = defaultdict(int)
         by_filter: dict[str, int] = defaultdict(int)
         for number, sources in self._sources.items():
@@ -390,6 +409,7 @@ class TreeBranches:
             self._searched.update(wire for wire, _ in net.arcs[arc].needs)
             self._children[parent].add(child)
             self._below[connection].add(child)
+            # The child has a second connection, or the connection has a second child. It is no plain tree edge.
             if connections.setdefault(child, connection) != connection or len(self._below[connection]) > 1:
                 self._searched.update((connection, connections[child]))
         # A detour through the core can change a topic, reset the hop count or get around split horizon.
@@ -466,13 +486,14 @@ class Outages:
         self._delivered = delivered
         #: The arcs that the failure of a unit disables or enables.
         self._switched: dict[Unit, list[int]] = defaultdict(list)
-        #: The classes that a unit carries, each with the only affected broker if there is just one.
+        #: The classes that a unit carries, each with the leaf that it alone connects, or None.
         self._carried: dict[Unit, list[tuple[_ClassGraph, int | None]]] = defaultdict(list)
         extended = self._with_standbys()
         if len(extended.arcs) > len(net.arcs):
             coverage = PublicationCoverage(extended)
         for expectation in _independent_parts(extended, coverage.expectations):
             graph = _ClassGraph(extended, coverage, expectation)
+            # The graph also expects deliveries that normal operation lacks, and no failure can lose those.
             if any(self._missing(graph, set())):
                 graph.expect_only(graph.propagate(len(net.arcs), set()))
             for unit, leaf in graph.units(net):
@@ -514,6 +535,7 @@ class Outages:
                     if self._net.wanted[number].broker != unit:
                         by_need[number] |= sources & survivors
                 continue
+            # The leaf has lost its only connection, and with it all that it receives and sends of this class.
             for number, sources, _ in graph.needs.get(leaf, ()):
                 by_need[number] |= sources & self._delivered.get(number, 0)
             for numbers, sources in graph.groups:
@@ -558,6 +580,9 @@ class _ClassGraph:
     - `moves`: for each node, (arc, its split-horizon group, next node, the group that is barred there).
     - `needs`: for each broker, (subscription, expected publishers, nodes that deliver to it).
     - `groups`: bit sets of subscriptions, each with its expected publishers.
+
+    Nodes are numbered from 0, and the first ones are the senders. Publishers are bit sets of brokers. A *split-horizon
+    group* is the connection or link over which a message has arrived, and which it may therefore not take next.
     """
 
     def __init__(self, net: BridgedNetwork, coverage: PublicationCoverage, expectation: Expectation) -> None:
@@ -632,9 +657,13 @@ class _ClassGraph:
             yield connection, leaf
 
     def propagate(self, first_standby: int, switched: Set[int]) -> list[int]:
-        """Return the publishers that reach each node. Ordinary arcs are on and standbys are off, unless switched."""
+        """Return the publishers that reach each node. Ordinary arcs are on and standbys are off, unless switched.
+
+        The arcs from number `first_standby` on are the standbys that `Outages` has added.
+        """
         moves = self.moves
         reaching = [1 << sender for sender in self._senders] + [0] * (len(moves) - len(self._senders))
+        # The publishers whose messages reach a node with a group barred.
         by_group: dict[tuple[int, Group], int] = {}
         # Split horizon does not restrict the publishers whose messages arrive over two groups.
         twice = [0] * len(moves)

@@ -5,6 +5,24 @@ failures, in which each node has the condition under which it works (see `Failur
 holds if a message misses a subscriber in that graph, arrives too late or reaches a forbidden target.
 
 A graph is *relaxed* if it ignores visited sets or demand, so it may have paths that the topology lacks.
+A goal is *exact* if it holds only under the failures that have its violation. Any other goal only selects failures
+for the graph engine to search.
+
+For example, if ``shop`` has a link to ``hub-a`` with the standby ``hub-b``, the graph has a hop to each. The hop to
+``hub-b`` works if ``hub-a`` has failed, and ``hub-b`` and the connection have not. The goal MOM502 holds if no working
+hops lead from ``shop`` to a subscriber.
+
+- A *spot* is a broker with the name that the topic has there. Several nodes may have the message at one spot.
+- An *origin* is a broker at which the message may be published. `ignored` is a bit set of the origins that do not count
+  for a target, for example because normal operation already has that violation.
+- An *end node* stands for one client. It is numbered like a broker, and an arc joins it to the broker of the client.
+- A *station* has the nodes of one broker, and a *detour* is a path that visits a station twice.
+- A *gate* passes a message only if the solver picks its link (see `Picks`).
+- Copies *race* if a broker drops all but the first to arrive.
+- A *chain* is a path of working links, whatever their filters.
+
+A method raises `TooLarge` if the query cannot express a case, and not only if it would be too large. The graph engine
+then searches the failures one by one.
 """
 
 from __future__ import annotations
@@ -59,10 +77,13 @@ class Goals:
     """Collects the graphs and the goals of a query. `needs` holds the condition of each goal that has no routes.
 
     It has the goals of MOM510 only `with_cuts`.
+
+    Call `add_requirements` and `add_takeovers`, and then read `names`, `deliveries` and `needs`.
     """
 
     def __init__(self, graphs: Graphs, *, with_cuts: bool) -> None:
         self._with_cuts = with_cuts
+        #: The name of the solver's variable for each goal.
         self.names: dict[ViolationGoal, str] = {}
         self.deliveries: list[DeliveryQuery] = []
         self.needs: dict[str, Condition] = {}
@@ -124,6 +145,7 @@ class Goals:
         return lowered
 
     def _of_class(self, clients: PlacedEnds, followed: Followed, normal: DeliveryVerdict) -> DeliveryQuery:
+        """Return the routes of one topic class that may be lost, be late or reach a forbidden target."""
         requirement = clients.requirement
         starts = {(broker, _UNCHANGED): clients.publishers[broker] for broker in members_of(followed.publishers)}
         unrolled = self._unrolled(followed.topic_class, starts)
@@ -341,6 +363,8 @@ class Goals:
     def _require_range(self, unrolled: Unrolled, targets: set[int]) -> None:
         """Raise `TooLarge` if a path to a target has more on-demand links in a row than one of them looks ahead."""
         arcs, graph, longest = self._union.arcs, unrolled.graph, len(self._union.outs)
+        # For each node that leads to a target, the most on-demand hops in a row from it on. A cycle counts as
+        # `longest`. Each component comes after those that it leads to.
         ahead: dict[int, int] = {}
         for component in strong_components(graph.successors, graph.successors):
             runs = [ahead[after] for node in component for after in graph.successors[node] if after in ahead]
@@ -363,7 +387,11 @@ class Goals:
         every, some, unprotected = self._model.conditions.every, self._model.conditions.some, self._unprotected
         brokers = {origin: self._attached.get(origin, origin) for origin, _ in unrolled.starts}
         exposed = bit_set(origin for origin, broker in brokers.items() if broker in unprotected)
-        # A route counts if both brokers are protected, if both serve protected clients, or if a chain joins them.
+        # `exposed` has the origins at unprotected brokers. Each list has the targets of one reason why a route counts:
+        # - `protected`: both brokers are protected.
+        # - `adopted`: each unprotected broker serves the clients of a protected one.
+        # - `chained`: a chain joins the two brokers.
+        # - `attached`: no unprotected end is cut off from the core. This list is for MOM510.
         protected, adopted, chained, attached = [], [], [], []
         for target, (broker, has_protected) in zip(targets, protection.subscribers, strict=True):
             if broker in unprotected:

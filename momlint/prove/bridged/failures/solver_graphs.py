@@ -4,7 +4,16 @@ Each graph holds the hops of a message in the *union*: the topology with the arc
 `FailureModel`). Each hop has the condition under which its arc works. A *port* is a broker with a topic prefix, and
 a *channel* holds the filters of one arc that lead from one port to another.
 
-A graph that ignores visited sets has paths that the topology lacks. `along_spare_paths` replaces it with real ones.
+A *spot* is a broker with the name that a topic has there. The nodes of a graph are numbered: first the origins, then
+the hops, and then any nodes that only bundle others. A *sink* is a further node for a spot at which a second copy
+counts, so two working paths to one sink are a duplicate.
+
+`Graphs.unrolled` builds the graph of one topic class, in which `solver_goals` looks for lost messages. The graphs for
+loops and duplicates come from `Graphs.copies_between_ports`, which is cheap and may show a fault that no topic has, or
+from `Graphs.copies_of_classes`.
+
+A *visited set* holds the brokers that a message has passed, and that refuse it a second time. A graph that ignores
+visited sets has paths that the topology lacks. `along_spare_paths` replaces it with real ones.
 """
 
 from __future__ import annotations
@@ -66,9 +75,13 @@ class Graphs:
 
     def __init__(self, model: FailureModel) -> None:
         self.model = model
+        #: The number of each connection in the graphs for duplicates, by its name.
         self.connections: dict[str, int] = {}
+        #: The hops that all distinct graphs together may still have, and the hops that they may have in all.
         self._left = self._most = _most_steps(model.union)
+        #: One instance of each graph. A class that flows like an earlier one shares it, and uses up no hops.
         self._known: dict[ConditionalGraph, ConditionalGraph] = {}
+        #: Whether visited sets have made a graph too large. All later graphs then ignore them too.
         self._forgets = False
 
     def unrolled(
@@ -87,6 +100,7 @@ class Graphs:
             self._forgets = True
             return self.unrolled(net, topic_class, starts)
         enabled = [*starts.values()]
+        # The `rivals` of a hop are the parallel links that precede it. It works only if none of them does.
         for step, rivals in crossed:
             if any(net.arcs[rival.arc].choice for rival in rivals):
                 raise TooLarge  # With ``once``, a pick decides which of the parallel links takes the message.
@@ -123,6 +137,7 @@ class Graphs:
             steps: dict[BrokerTopic, tuple[Step, ...]] = defaultdict(tuple)
             for channel in channels:
                 arc = union.arcs[channel.arc]
+                # The number of a port serves as the topic's name. Two steps stand for one copy per subscription.
                 for nth in range(2 if union.asks and arc.per_subscription else 1):
                     steps[arc.tail, Rewritten(channel.tail)] += (Step(channel.arc, 0, Rewritten(channel.head), nth),)
             if steps:
@@ -148,6 +163,7 @@ class Graphs:
         inside: dict[str, set[int]] = defaultdict(set)
         for channel in core:
             inside[arcs[channel.arc].connection].add(channel.arc)
+        # The arc and the two ports identify a channel.
         core_keys = {channel[:3] for channel in core}
         return any(
             not model.conditions.excludes(model.in_use(channel.arc), model.in_use(other))
@@ -367,6 +383,7 @@ def _stops(copies: DuplicateGraph, unrolled: Unrolled) -> Iterator[tuple[int, in
 
     @cache
     def next_hops(node: int) -> int:
+        """Return the bit set of the hops that can come next, through any nodes that only bundle others."""
         hops = 0
         for after in successors[node]:
             hops |= (1 << after) if after in unrolled.hops else next_hops(after)
@@ -401,6 +418,11 @@ def along_spare_paths(delivery: DeliveryQuery, model: FailureModel) -> DeliveryQ
 
 
 class _PathSearch:
+    """Collects the paths for `along_spare_paths`. All its searches share the limit of `_MAX_CASES`.
+
+    A *case* is one failure, as a set of variables. A *station* has the nodes of one broker.
+    """
+
     def __init__(self, delivery: DeliveryQuery, model: FailureModel) -> None:
         self._graph = delivery.graph
         self._station_of = {node: number for number, nodes in enumerate(delivery.stations) for node in nodes}
@@ -425,6 +447,7 @@ class _PathSearch:
                 if path is None and (path := self._shortest(origin, targets, holds)):
                     paths.append(path)
                 needs = self._conditions_of(path or ())
+            # Only a unit that `needs` mentions can change the outcome of this case, so fail each of them next.
             for variable in sorted(frozenset[str]().union(*map(self._variables_in, needs))):
                 larger = failure | {variable}
                 if larger not in seen and self._is_tolerated(larger):
@@ -481,6 +504,7 @@ class _PathSearch:
 def _restricted(delivery: DeliveryQuery, paths: Sequence[Nodes]) -> DeliveryQuery:
     """Return the `lost` routes in the tree of some paths. Its origins keep their numbers."""
     graph = delivery.graph
+    # Each beginning of a path becomes a node, so paths share their nodes until they part.
     numbers: dict[Nodes, int] = {(origin,): origin for origin in range(graph.origins)}
     for path in paths:
         for length in range(2, len(path) + 1):

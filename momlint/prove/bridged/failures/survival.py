@@ -90,7 +90,11 @@ class ColourResult(NamedTuple):
 
 
 class Survival:
-    """Finds the deliveries that only a failure breaks, and records them in a ledger."""
+    """Finds the deliveries that only a failure breaks, and records them in a ledger.
+
+    `normal` holds the violations of normal operation, which no scenario repeats. In this module, `connected` says which
+    publishers must reach each broker in a scenario, and a *key* is the name of a requirement's topic.
+    """
 
     def __init__(
         self, outcomes: Outcomes, pruner: Pruner, verdict: DeliveryVerdict | None, *, ledger: Ledger | None = None
@@ -292,7 +296,10 @@ class Survival:
 
     @property
     def shared(self) -> set[str]:
-        """Return the names of the cached results that needed queries, and that all scenarios share."""
+        """Return the names of the cached results that needed queries, and that all scenarios share.
+
+        If a scenario on a worker adds one, its result is discarded. Otherwise those queries could count several times.
+        """
         return {"missed_normally", "_recomputed"} & {*vars(self._open_subscriptions), *vars(self._outcomes)}
 
 
@@ -320,6 +327,7 @@ class OpenSubscriptions:
             if not serving:
                 continue
             cut_off, _ = exemptions.split(serving, subscriber)
+            # The subscription is exempt only if the routes from all the brokers that served it are.
             if serving == cut_off:
                 exempt.routes[None] += 1
                 exempt.listed.append((numbers[need], cut_off, subscriber))
@@ -334,7 +342,7 @@ class OpenSubscriptions:
         return {(message.need.place, message.need.broker) for message in missing(self._outcomes)}
 
     def _serving(self, need: Need) -> int:
-        """Return the other brokers that serve a subscription in normal operation."""
+        """Return the bit set of the other brokers that serve a subscription in normal operation."""
         outcomes = self._outcomes.unreduced
         origins = {analysed.topic_class.origin for analysed in outcomes.analysed if outcomes.arrives(analysed, need)}
         return bit_set(origins - {need.broker}) | self._external.serving(need)
@@ -351,7 +359,7 @@ class ViolationSearch:
     Take instead 5,000 shops that each send ``sales/{n}`` through a hub to the cloud. Three reductions apply:
 
     1. The entries differ only in their names, so they have one *signature*, and the first stands for all.
-    2. An entry with thousands of clients is checked for a *sample* of their twins (see `Sampler`).
+    2. An entry with thousands of clients is checked for a *sample* of the interchangeable ones (see `Sampler`).
     3. A failure can break only the entries whose messages pass near it, so the others are skipped (see `Pruner`).
 
     These only ever show that a requirement holds. One that fails is checked again in the whole topology, because its
@@ -562,7 +570,7 @@ def _with_cuts_apart(verdict: DeliveryVerdict, connected: RequiredPublishers) ->
 
 
 def _without_normal(verdict: DeliveryVerdict, normal: DeliveryVerdict) -> DeliveryVerdict:
-    """Remove the violations of `normal` from a verdict."""
+    """Remove the violations of `normal` from a verdict. Each of its maps has a bit set of publishers for a route."""
 
     def new(routes: Mapping[Key, int], known: Mapping[Key, int]) -> dict[Key, int]:
         return {key: rest for key, publishers in routes.items() if (rest := publishers & ~known.get(key, 0))}

@@ -4,6 +4,9 @@ A solver first screens the requirements (see `screening`), and then decides all 
 risk. It names the first failure that may give a new result, the graph engine replays that failure, and the query is
 narrowed to what is still unknown. If there is no query, every failure is a suspect.
 
+A *goal* is one possible violation of a requirement, as a variable of the query. A *witness* is a failure that satisfies
+the query. A *unit* is a connection, a broker or a group that can fail, and a *fault* is a loop or a duplicate.
+
 If the failures are few, the graph engine searches them all, and `Suspects.are_ruled_out` asks for a second opinion.
 
 Two shortcuts suit fleets. `listed_failures` replaces a query that is hard for the solver, and `TwinFailures` skips the
@@ -67,7 +70,7 @@ _MAX_CONFIRMED_DEMAND = 200
 #: The rules whose finding about a failure also covers its combinations.
 LOSS_CODES = "MOM502", "MOM510"
 
-#: The solver selects the failures of a topology with at most this many address choices and unprotected brokers.
+#: With more address choices than this, or more unprotected brokers, `listed_failures` may replace the solver.
 LIST_FROM = 16
 
 #: Failures stand for each other in a topology whose `Outcomes.size` exceeds this.
@@ -81,6 +84,10 @@ class Suspects:
 
     `open_keys` holds the keys of the requirements that stay undecided if the search ends early. It is
     `ALL_ENTRIES` if there is no screening, or if a failure may add a loop or duplicate.
+
+    Iterate once, and replay each suspect before you take the next. In between, call `confirm` with the result, and
+    narrow the query with `settle`, `know` and `stop_reporting`. Without these calls, the solver also lists the failures
+    that only repeat a known result. Call `list_all` before the iteration, or `are_ruled_out` in its place.
     """
 
     def __init__(self, outcomes: Outcomes, question: SuspectCriteria, spread: ScreeningSpread | None = None) -> None:
@@ -97,6 +104,7 @@ class Suspects:
         self._claimed: list[str] = []
         self._names: dict[ViolationGoal, str] = {}
         self._settled: set[ViolationGoal] = set()
+        #: The constraints that have narrowed the query, in order. `upcoming` adds them to its own search.
         self._required: dict[Formula, None] = {}
         self._yielded: list[Scenario] = []
         self._query: ToleranceQuery | None = None
@@ -156,6 +164,7 @@ class Suspects:
 
     def _witnesses(self, query: ToleranceQuery) -> Iterator[Scenario]:
         """Yield the failures that the solver selects. Raises `GaveUp`."""
+        # Nothing is at risk, so no failure is a suspect.
         if not (query.goals or query.copies):
             return
         self._search = FailureSearch(query, self._outcomes.cross_check.open_search)
@@ -189,6 +198,7 @@ class Suspects:
                 claimed.update(self._search.goals_under(scenario))
         for goal in (goal for goal, name in self._names.items() if name in claimed):
             is_decided = goal.key not in undecided and goal.key not in overdue
+            # An inexact goal may hold without a violation, so only an exact one can show a disagreement.
             if goal.is_exact and is_decided and not goal.is_among(violations):
                 failure = f"{scenario.words} {scenario.verb}"
                 raise ReplayError(f"the graph and SMT engines disagree about `{goal.key}` when {failure}")
@@ -259,6 +269,8 @@ class Suspects:
         """Return the query for some goals, and for new loops and duplicates if a failure may have them."""
         conditions = model.conditions
         self._names, self._is_reportable = goals.names, {code: conditions.variable() for code in LOSS_CODES}
+        # `stop_reporting` makes these variables false for some failures. A goal other than a loss then still counts if
+        # the failure moves a link or a client.
         may_lose = self._is_reportable["MOM502"]
         is_searched = {"MOM502": may_lose, "MOM510": conditions.every(self._is_reportable.values())}
         query = ToleranceQuery(model, merged(goals.deliveries), faults_need=NEVER)
@@ -423,6 +435,7 @@ class TwinFailures:
         # A failure group may contain only one of two twins, and an exchange would then change the group.
         if any(unit.kind == "group" for unit in scenario.failed) or not self._applies:
             return None
+        # Edges are numbered as they appear, so the key shows whether two failed units belong to the same edge.
         edges, parts = Numbering[int](), list[Hashable]()
         for unit in scenario.failed:
             edge, position = self._owner(unit)
@@ -440,6 +453,7 @@ class TwinFailures:
 
     @cached_property
     def _connections(self) -> dict[str, tuple[int, int]]:
+        """Return the edge of each connection that may have twins, and the position of its first arc at that edge."""
         connections: dict[str, tuple[int, int]] = {}
         for edge in filter(self._edges.may_have_twins, sorted(self._leaves.edges)):
             for position, arc in enumerate(self._leaves.arcs_of(edge)):

@@ -3,6 +3,10 @@
 `decide_in_every_way` covers normal operation and the colours, and `confirm` repeats it with NuSMV. If a specification
 holds there, two further searches apply. `ToleratedSearch` covers the tolerated failures that have no colour.
 `StoppedStoreSearch` covers those that stop a cluster or a topic, although the cluster still has brokers.
+
+`paths` defines the terms. In short, a *message* is a topic class at one source in one scenario, and each of its copies
+is one path. A *case* is a set of such messages with the part of the formula that applies to them. A *home* is the
+broker of a publisher in normal operation, and the *source* is the broker that serves it after a failover.
 """
 
 from __future__ import annotations
@@ -131,6 +135,7 @@ def decide_messages(
     try:
         ways = (resolved(plain, case.formula, owners, is_ltl=is_ltl) for plain in messages)
         for message in chain.from_iterable(ways):
+            # `resolved` has shown that the formula holds for some ways without listing them for the solver.
             if message is None:
                 cross_check.skip(phrase("whether-holds", title=title(spec)))
                 continue
@@ -219,6 +224,7 @@ class StoppedStoreSearch:
         """Return the violation in the first failure in which the specification is false, or None."""
         net, outcomes = self._net, self._outcomes
         may_move_links = net.has_once or any(cluster.quorum for cluster in net.topology.clusters)
+        # A stopped store then only removes links, and less forwarding cannot make this formula false.
         if is_monotone(self._formula, rising=False) and not may_move_links:
             return None
         stoppers = self._stoppers
@@ -231,6 +237,7 @@ class StoppedStoreSearch:
             if violation is not None:
                 return violation
             if len(certain) < len(trial.stopped):
+                # This raises `TooLarge` if a store of unknown replication could violate the specification.
                 self._in_trial(trial, trial.stopped)
         return None
 
@@ -389,17 +396,22 @@ class ToleratedSearch:
         self._formula = formula
         self._declared = declared
         self._cross_check = CrossCheck(Engines(), Queries())
+        #: The brokers whose state the formula tests. They are in every footprint.
         self._watched = {atom.broker for atom in atoms(formula) if isinstance(atom, BrokerUp)}
+        #: For each source, the failures after which the formula holds.
         self._holding: dict[int, list[_Holding]] = defaultdict(list)
         self._sources = set(range(len(model.net.outs)))
+        #: The twins that the search removes from a large topology, because others stand in for them.
         self._spare: set[int] = set()
         self._net = model.net
         if model.is_large:
             self._drop_spare_twins(leaves)
 
     def _drop_spare_twins(self, leaves: Leaves) -> None:
+        """Keep one of each set of interchangeable edges as a source, and a few as receivers (see `fleets`)."""
         net = self._net
         assert net.topology.tolerate is not None
+        # One twin may be the source, each failed unit may stop another, and one more must still get its copy.
         needed = 2 + max(case.size for case in net.topology.tolerate.cases)
         for twins in twins_in_failures(net, leaves, self._formula):
             self._sources.difference_update(twins[1:])
@@ -411,6 +423,8 @@ class ToleratedSearch:
         # The formula may be false in normal operation or in a colour, which the specification then exempts by name.
         exempts_normal = bool([*self._check(Scenario(self._net, ()), self._sources)])
         colours = {scenario.units for scenario in self._model.scenarios}
+        # The sources whose footprint in normal operation has each unit. An `unsettled` one has no footprint, so every
+        # failure checks it.
         depending = defaultdict(list)
         for source in self._sources:
             for _, footprint in self._holding[source]:
@@ -440,6 +454,7 @@ class ToleratedSearch:
         return needs_move and not unit.members and self._moving.isdisjoint(unit.brokers)
 
     def _is_known(self, source: int, failed: _Units) -> bool:
+        """Return whether the formula holds after a part of a failure, and the rest misses the footprint it has then."""
         for smaller, footprint in self._holding[source]:
             if smaller <= failed and footprint.isdisjoint(failed - smaller):
                 return True
@@ -565,7 +580,7 @@ class Excuses:
         return ScenarioExemptions(self._scenario)
 
     def present(self, case: SpecCase) -> set[int]:
-        """Return the other brokers, for the messages of one case."""
+        """Return the brokers that work and that have no excuse, for the messages of one case."""
         topology = self._topology
         present = set(self._scenario.normal.owners) - self._scenario.down
         if not topology.unprotected:

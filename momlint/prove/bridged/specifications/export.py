@@ -7,7 +7,13 @@ One example topic stands for each topic class, so filters and rewrites become fi
 link that forwards only on demand. Failures, transit, hop counters, split horizon and visited sets remain rules, which
 the model checker or solver applies itself.
 
-Brokers, topic names and colours are numbered.
+Brokers, topic names and colours are numbered. The model has these variables:
+
+- `colour`, `demand`, `src` and `topic` say which message is published (see `PublishedMessage` and `DEMANDS`).
+- `node` and `name` are the broker of a copy and its topic there. Such a pair is a *place*.
+- `via` is the link over which the copy has arrived.
+
+For example, the table ``[{"node": [0, 2], "name": [1]}]`` holds if a copy is at broker 0 or 2 under the name 1.
 """
 
 from __future__ import annotations
@@ -78,6 +84,9 @@ class Export:
     """The messages, links and properties of a topology. Raises `TooLarge`.
 
     Without `built_in`, it holds only what the specifications need.
+
+    The constructor does all the work. The messages and claims come first, because `_links` tabulates only the names
+    that they reach.
     """
 
     def __init__(self, model: PathModel, *, built_in: bool = True, omitted: Omitted | None = None) -> None:
@@ -87,12 +96,15 @@ class Export:
         self.scenarios = model.scenarios
         self.has_demand = any(arc.demand_hops is not None for arc in self.net.arcs)
         self.has_demand |= bool(model.formulas) and any(arc.choice and arc.choice.fallback for arc in self.net.arcs)
+        #: The number of each topic name. `tokens` is the reverse, as a list.
         self.names: dict[Tokens, int] = {(): TOO_LONG}
         self.messages: dict[PublishedMessage, SpecMessage] = {}
+        #: By colour and demand, which are the first two fields of a message.
         self._classes: dict[tuple[int, int], Classes] = {}
         #: Numbers each fork with each name that reaches it. The copies with one name get the same outcome.
         self.decisions: dict[tuple[Fork, int], int] = {}
         self._steps = 0
+        #: By title, `arrives`, `hops` and the position of their places in `_accepted`.
         self._claims: dict[tuple[str, bool, int | None, int], ExportedClaim] = {}
         #: For each required delivery and message, the different sets of places that requirements accept.
         self._accepted: dict[tuple[str, PublishedMessage], list[frozenset[tuple[int, int]]]] = defaultdict(list)
@@ -305,6 +317,7 @@ class Export:
 
     def _links(self) -> list[ExportedLink]:
         """Tabulate the filters of each link, for the names that may arrive at its broker."""
+        # By arc, tail, head and `nth`. An arc that a colour moves to a standby becomes a further link.
         links: dict[tuple[int, int, int, int], ExportedLink] = {}
 
         def link_of(net: BridgedNetwork, index: int, nth: int, colour: int) -> ExportedLink:
@@ -441,6 +454,7 @@ def _by_publisher(export: Export, formula: Formula, *, declared: bool) -> list[t
     The model's `src` is the broker at which a message starts, so a publisher that has moved needs its own formula.
     """
     by_move = export.by_move[declared]
+    # The only key is None, so no publisher has moved.
     if not any(by_move):
         return [(None, formula)]
     parts: list[tuple[Table | None, Formula]] = []

@@ -1,5 +1,8 @@
 """Lets a few edges of a fleet stand in for all in a specification (see `momlint.model.bridged.leaves`).
 
+An *edge* is a broker that forwards nothing for others, such as a shop. *Twins* are edges with the same links and
+clients.
+
 A formula sees only the *label* of a broker, which says whether each of its conditions on `src` and `loc` names that
 broker. Twins with one label therefore give it the same value as sources. As receivers, edges end every path that
 reaches them, so it does not matter how many edges with one label get a copy.
@@ -26,6 +29,8 @@ class StandIns(FilterIndex):
 
     Of the filters that lead alike from one broker to edges with one label, it keeps those of two edges, because one of
     them may be the source. It also keeps all filters that lead to the source.
+
+    Set `source` before each search.
     """
 
     def __init__(self, net: BridgedNetwork, formula: Formula) -> None:
@@ -75,7 +80,11 @@ class StandIns(FilterIndex):
                     self._outs[broker].append(number)
 
     def _needed_filters(self, number: int, holders: dict[Hashable, set[int]]) -> list[int]:
-        """Return the exclusions of an arc to an edge, and the filters that no two earlier edges have."""
+        """Return the exclusions of an arc to an edge, and the filters that no two earlier edges have.
+
+        `holders` has the edges that keep a filter, by all that decides what it forwards: the sender, the traits of the
+        arc, the label of the edge, the exclusions before the filter, and its pattern.
+        """
         arc, needed = self._net.arcs[number], []
         situation: tuple[Hashable, ...] = arc.tail, arc_traits(self._net, arc), self._label(arc.head)
         for index, entry in enumerate(arc.entries):

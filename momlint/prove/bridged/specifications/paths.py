@@ -194,6 +194,7 @@ class PathModel:
                 if scope is not None and source == home and not scope.is_new(source, published):
                     self.is_reduced = True
                     continue
+                # `_refined` reads only the prefix of the source, so the sources with one prefix share its result.
                 key = from_home, self.net.prefixes[source], published
                 if key not in self._parts:
                     self._parts[key] = self._refined(from_home, source, published)
@@ -309,6 +310,7 @@ def resolved(
     if not decisions:
         yield message
         return
+    # A few ways are all listed, so that the solver can confirm each.
     skips = prod(len(_outcomes(fork)) for fork, _ in decisions) > MAX_LISTED
     waiting: list[_Picks] = [{}]
     for _ in range(_MAX_VISITED):
@@ -343,6 +345,8 @@ class CopyStates:
     """The states of the copies of one message. Implements `momlint.model.formulas.systems.System`.
 
     If the topic `grows` without limit, the states are incomplete. Raises `TooLarge`.
+
+    State 0 is the published message. A copy that is not forwarded is its own successor.
     """
 
     def __init__(self, message: SpecMessage, owners: NDArray[np.int64]) -> None:
@@ -396,13 +400,18 @@ class CopyStates:
 
 
 class _OpenCopies(CopyStates):
-    """The copies of a message under all the ways that complete `picks`. `undecided` is the first open decision."""
+    """The copies of a message under all the ways that complete `picks`. `undecided` is the first open decision.
+
+    It has the moves of every open alternative. `satisfy` uses a logic with three values for CTL: in each state, a
+    formula is certainly true, certainly false, or depends on the open decisions.
+    """
 
     def __init__(self, message: SpecMessage, owners: NDArray[np.int64], picks: _Picks) -> None:
         super().__init__(message, owners)
         self.undecided: _Decision | None = None
         forks, numbers = message.net.forks.possible, {copy: state for state, copy in enumerate(self.states)}
-        #: The decisions of each state, as the successors under each outcome. The first has only one outcome.
+        #: The successors by state, decision and outcome. The first decision of a state has only one outcome, with the
+        #: moves that depend on no open decision.
         self._decisions: list[list[list[list[int]]]] = []
         for copy in self.states:
             moves = [(step.arc, numbers[after]) for step, after in message.sends(copy) if after in numbers]

@@ -3,6 +3,10 @@
 An `Outage` is a set of possible failures of cluster members, such as "any one broker" or "the zone ``a``".
 `situations_of` lists them. `StoreAvailability` searches each for a failure that stops a store, and has the solver
 confirm the answer.
+
+A *store* is a replicated topic, queue or stream, and `held` is one together with its cluster. A *holder* is a member
+that may hold a copy. A store *stops* if fewer copies are left than a write `needs`. Stores of one *kind* stop under the
+same failures.
 """
 
 from __future__ import annotations
@@ -38,14 +42,19 @@ from momlint.solvers.stores import FailingMember, StoreQuery
 
 
 class StoreAvailability(CrossCheck):
-    """Decides each distinct store once, and has the solver confirm it. Methods raise `ReplayError` if it disagrees."""
+    """Decides each distinct store once, and has the solver confirm it. Methods raise `ReplayError` if it disagrees.
+
+    Ask `unknown` first. If it names a missing fact, only `may_stop` applies, and otherwise `failure`.
+    """
 
     def __init__(self, topology: Topology, engines: Engines, queries: Queries) -> None:
         super().__init__(engines, queries)
         self._clusters = topology.clusters
         self._declared = declared_outages(topology)
+        #: The results of `_depends_on_racks`, by the kind of store.
         self._depending: dict[Hashable, bool] = {}
         self._placements: dict[Hashable, CopyPlacement] = {}
+        #: The results of `failure`, by placement, copies, copies that a write needs, and outage.
         self._failures: dict[tuple[CopyPlacement, int, int, Outage], MemberFailure | None] = {}
         self._confirmed: set[tuple[StoreQuery, bool]] = set()
 
@@ -255,6 +264,7 @@ def _tolerated_takeovers(net: BridgedNetwork, outage: Outage, brokers: FailureLi
         for skipped in dict.fromkeys(preferred):
             failed = tuple(topology.with_hosted((home, *skipped)))
             _, members = membership.failing(failed, ())
+            # A broker that members run counts as the failures of those members, and any other as one process.
             run = {broker for member in members for broker in membership.set_of[member].brokers}
             standalone = tuple(broker for broker in failed if broker not in run)
             already_failed = processes_of(topology, standalone).union(members)
@@ -267,6 +277,7 @@ def store_query(placement: CopyPlacement, copies: int, needs: int, outage: Outag
     """Return the query about a store with some `copies`, of which a write `needs` some."""
     members = set(placement.concerned)
     own_members = set(placement.members)
+    # As in `FailingMember.zone`: 0 for a holder that is alone in its zone, and -1 below for one that holds no copy.
     zones = {name: number if zone[1:] else 0 for number, zone in enumerate(placement.zones, 1) for name in zone}
     # A failure outside the cluster matters only if it competes with the members for the budget.
     is_fixed = not outage.most_groups and outage.among is None and outage.brokers == len(outage.given)

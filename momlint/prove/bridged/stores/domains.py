@@ -5,6 +5,9 @@ their pods on separate nodes.
 
 `DomainSearch` checks the clusters at the ends of the required routes, and `DomainRoutes` what lies between them.
 `DomainAvailability` decides one store, and has the solver confirm it. Stores of one `ClusterStore.kind` share a result.
+
+A `judge` is the `DomainAvailability` of one key. A store is *on the way* if a link between the ends of a route needs
+it. Clusters are numbered by their position in `Topology.clusters`.
 """
 
 from __future__ import annotations
@@ -95,7 +98,9 @@ OutageResult: TypeAlias = ExposedStores | UnknownFact | EndlessDrain | BrokenRou
 class DomainSearch:
     """Searches one topology, given the `stores` at the ends of its routes. It records violations in the `ledger`.
 
-    A search skips the requirements that the ledger refutes. Methods raise `TooLarge` or `ReplayError`.
+    Methods raise `TooLarge` or `ReplayError`.
+
+    For each of the `judges`, call `at_ends` and then `on_the_way`, which skips what has failed at its ends.
     """
 
     def __init__(
@@ -191,6 +196,7 @@ class DomainSearch:
         for stores in kinds:
             result = judge.result(stores[0][0])
             stops_with_cluster = is_in_one_zone or (result.failure is not None and len(result.failure.members) == size)
+            # A store that stops only with its whole cluster needs no result of its own. That of `whole` follows.
             if result.holds or (lost.failure and (stops_with_cluster or size == 1)):
                 continue
             yield _recorded(self._ledger, ExposedStores(stores, result))
@@ -358,7 +364,10 @@ class DomainRoutes:
                 yield from product(*(options[number] for number in numbers))
 
     def _casualties(self, number: int) -> Iterator[ClusterStore]:
-        """Yield the casualties of a cluster, each as a store that stops with its members."""
+        """Yield the casualties of a cluster, each as a store that stops with its members.
+
+        A set of members grows only while the outage may take it, because no larger set can fail if it cannot.
+        """
         member_sets = dict.fromkeys(
             self._net.membership.set_of[member.name] for member in self._clusters[number].members
         )
@@ -396,6 +405,7 @@ class DomainRoutes:
         return survival, verdict, stranded | (survival.ledger.violated.keys() & self._open.keys())
 
     def _check_brokers(self, scenario: Scenario, casualties: Sequence[ClusterStore]) -> Iterator[OutageResult]:
+        """Check the routes without the brokers that some casualties stop, and choose what to blame for a loss."""
         survival, verdict, failing = self._check_scenario(scenario)
         if not failing:
             return
@@ -436,6 +446,7 @@ class DomainRoutes:
     def _check_stoppers(self, scenario: Scenario, stopped: Sequence[Stopper]) -> Iterator[OutageResult]:
         """Blame the first store with which each requirement loses a route."""
         while stopped and self._open and (failing := self._stalled.lost(scenario, stopped, self._open)):
+            # Binary search: the routes survive the first `holding` stores, and some fail with the first `losing`.
             holding, losing = 0, len(stopped)
             while losing - holding > 1:
                 middle = (holding + losing) // 2
@@ -445,6 +456,7 @@ class DomainRoutes:
                     holding = middle
             stopper = stopped[holding]
             of_cluster = [other for other in stopped[:losing] if other.held.cluster == stopper.held.cluster]
+            # The loss needs stores of several clusters, and the files do not show whether those fail together.
             if len(of_cluster) < losing and not self._stalled.lost(scenario, of_cluster, failing):
                 yield from self._doubt_together([other.held.cluster for other in stopped[:losing]], failing)
             else:

@@ -3,6 +3,10 @@
 `RouteFinder` looks up the brokers at which the clients of a requirement may be, their stores, and the failures that
 they must survive. Between the ends, a route may also need a mirrored topic (`passed_topics`), a declared cluster
 (`RelayingClusters`), or the mirror of another entry in the same flow (`SharedFlows`).
+
+A *home* is the broker of a client in normal operation, and a *standby* is a broker to which ``takeover`` moves it. A
+*flow* is the direction from one Kafka cluster to another in MirrorMaker, and a *mirror* is the topic that it writes.
+The *numbers* of a store are its replicas and the minimum that a write needs.
 """
 
 from __future__ import annotations
@@ -326,6 +330,7 @@ class SharedFlows:
                 yield flow, prefix, held
 
     def _is_fixed(self, held: ClusterStore, prefix: str) -> bool:
+        """Return whether an entry decides the numbers of a mirror, so that the plan cannot choose them."""
         entry = held.entry
         assert entry is not None
         is_published = not prefix and held.store.node in entry.publishers

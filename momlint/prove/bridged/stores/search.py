@@ -3,6 +3,9 @@
 For example, a Kafka topic with three replicas and a minimum of two stops when two of its brokers fail.
 `StoreSearch.at_ends` checks the stores of the publishers and subscribers, `on_the_way` those between them, and
 `in_domains` the failures of Kubernetes. The results come one at a time, so a limit loses none of the earlier ones.
+
+The *identity* of a store tells it from every other. Its *kind* is equal for the stores that the same failures stop, so
+they share one search. A `Situation` is a set of failures of members, possibly after a takeover.
 """
 
 from __future__ import annotations
@@ -40,7 +43,10 @@ StreamResult: TypeAlias = "NormalStreams | WorkingRoute | StreamFault"
 
 
 class StoreSearch:
-    """Searches the stores of one topology. It records the violated entries in the `ledger`."""
+    """Searches the stores of one topology. It records the violated entries in the `ledger`.
+
+    Its three public attributes are results. Read them only after the iterators have ended.
+    """
 
     def __init__(self, outcomes: Outcomes, ledger: Ledger) -> None:
         #: Whether each required store in a cluster of several members survives all declared failures, by its identity.
@@ -63,7 +69,7 @@ class StoreSearch:
     def at_ends(self) -> Iterator[StoreResult | StreamResult]:
         """Check the stores at the ends of the required routes. Raises `TooLarge` or `ReplayError`."""
         clusters = self._net.topology.clusters
-        #: The first situation that stops or may stop a store, by all that decides it.
+        # The result of `_decide`, by the position of the `_Uses` and the kind of store.
         decided: dict[Hashable, StoppedStore | _Writability] = {}
         writable: dict[Hashable, bool] = {}
         for number, found in enumerate(self._uses()):

@@ -7,6 +7,10 @@ brokers still run. The queue is a `Stopper`. Stores of one *kind* stop under the
 2. `trials_of` lists each failure scenario with the stores that it stops.
 3. `Detours` removes the links that need those stores, and searches again. If a requirement then fails, a binary search
    finds the store to blame.
+
+A *trial* is one such scenario with its stopped stores. The *setting* of a stopper is the edit that it needs, and the
+search blames each setting once. A stopper is *designed* if the topology file declares its cluster, as opposed to the
+brokers' own files.
 """
 
 from __future__ import annotations
@@ -96,6 +100,7 @@ class Detours:
                     seconds = (time.process_time() - started) / number * (len(batch) - number)
                     results = with_timer_paused(partial(spread.trials, Previews(self._routes, batch[number:]), seconds))
                     previews = dict(enumerate(results or (), number))
+                # A worker only shows that a trial loses nothing. Any other trial is repeated here, for its blame.
                 if (preview := previews.get(number)) is not None and preview.is_clean:
                     self._routes.outcomes.queries.add(Queries(preview.asked, preview.confirmed, alike=preview.alike))
                 else:
@@ -130,6 +135,7 @@ class Detours:
             examined = set(self._in_order(failing)[:1]) if certain[0].is_designed else failing
             stopper, position = self._deciding(trial, certain, examined)
             setting = _setting(stopper)
+            # The earlier stoppers stay, because the loss may need them too, as when each stops one of two paths.
             with_setting = [*certain[:position], *(other for other in certain if _setting(other) == setting)]
             yield from self._blame(trial, stopper, lost(with_setting, failing))
             self._blamed.add(setting)
@@ -149,6 +155,7 @@ class Detours:
 
     def _deciding(self, trial: StoreTrial, stopped: Sequence[Stopper], keys: set[str]) -> tuple[Stopper, int]:
         """Return the first of `stopped` at which one of `keys` fails, and its position, by binary search."""
+        # The requirements survive the first `holding` stoppers, and one fails with the first `failing`.
         holding, failing = 0, len(stopped)
         while failing - holding > 1:
             middle = (holding + failing) // 2
@@ -262,6 +269,7 @@ class StalledRouteSearch(Survival):
             if (keys is None or key in keys) and (shared or brokers or key in links_by_key):
                 stalled = shared | links_by_key[key] if key in links_by_key else shared
                 batches[stalled, frozenset(senders_by_key[key]), frozenset(flows_by_key[key])].append(requirement)
+        # The brokers that a stopped store takes with it fail as one further unit.
         failed = *scenario.failed, FailureUnit("store", "", scenario.normal.topology.place, (), brokers)
         for (links, senders, flows), requirements in batches.items():
             without = Stalled(scenario.normal, failed, scenario.colour, links=links, senders=senders, flows=flows)
@@ -394,6 +402,8 @@ class Stoppers:
 
     A check reports the stores at the ends of a requirement anyway. The result of a single route also depends on those
     at the ends of other routes, which `with_ends` adds.
+
+    Call `collect` once, before anything else, because the other methods cache their indexes of its result.
     """
 
     def __init__(
@@ -410,7 +420,9 @@ class Stoppers:
         self._outages = [situation.outage for situation in situations if not situation.moves]
         #: The stoppers by their cluster, and by all that decides whether they stop.
         self._kinds: dict[int, dict[Hashable, list[Stopper]]] = {}
+        #: Whether any outage can stop a store, by its kind.
         self._can_stop: dict[Hashable, bool] = {}
+        #: The kinds of stores that stop, by the number of their cluster and its failed members.
         self._stopped: dict[tuple[int, frozenset[str]], tuple[Hashable, ...]] = {}
 
     @property
@@ -595,6 +607,7 @@ class Stoppers:
 
     def _stopped_in(self, number: int, failed: frozenset[str]) -> tuple[Hashable, ...]:
         if (number, failed) not in self._stopped:
+            # In a cluster of unknown size, any failed member may stop any store.
             is_open = bool(failed) and not self._net.topology.clusters[number].is_size_known
             kinds = self._kinds[number].items()
             stopped = (kind for kind, stoppers in kinds if is_open or self._stops(stoppers[0].held, exactly(failed)))
@@ -688,6 +701,7 @@ def trials_of(outcomes: Outcomes, stoppers: Stoppers) -> Iterator[StoreTrial]:
     normal = Scenario(net, ())
     tolerance = net.topology.tolerate or Tolerate()
     budget = max(case.members for case in tolerance.cases)
+    # Normal operation has a trial if some store is never writable.
     yield from _with_members(normal, 0, stoppers)
     for scenario in colours_of(net):
         if scenario.failed:
@@ -715,6 +729,7 @@ def _with_members(scenario: Scenario, most: int, stoppers: Stoppers, fewest: int
     """Yield a scenario with `fewest` to `most` more failed members, once for each set of stores that they stop."""
     down = frozenset(scenario.members)
     classes = stoppers.classes(down) if most > 0 else []
+    # A trial must stop some store. With `fewest`, it must also stop others than the scenario does alone.
     seen: set[tuple[Hashable, ...]] = {(), stoppers.stopped(down, down)} if fewest else {()}
     for size in range(fewest, min(most, sum(map(len, classes))) + 1):
         for more in choices(classes, size):

@@ -11,6 +11,10 @@ restrict. So it has filters of its own.
 
 `StreamLayout` says what each stream holds, and which of them each subscriber reads. The checks of ``max_outage`` and
 the plan both read it. `StreamCheck` follows the routes to their streams, in normal operation and after failures.
+
+An *origin* is here a stream that listens to a subject, and a *source* copies another stream. A *region* is a set of
+brokers whose origins hold the same messages (see `momlint.model.bridged.streams`). A *leg* is the path from a client or
+a stream to the next. `home` is the broker of an origin, and `only_with` names the failure in which a route applies.
 """
 
 from __future__ import annotations
@@ -60,6 +64,9 @@ class StreamLayout:
     """The streams of one design with some `routes`. Brokers are numbers in the `BridgedNetwork`. Raises `TooLarge`.
 
     `renamed` gets the streams and the names of the brokers, and returns the streams that have another name.
+
+    The constructor does all the work. It adds the origins, follows each route to collect a `_Copy` at each broker that
+    needs one, turns each copy into streams, and then chooses what each subscriber reads.
     """
 
     def __init__(
@@ -74,6 +81,7 @@ class StreamLayout:
         self._clusters = {self.net.numbers[cluster.name]: cluster for cluster in self._topology.clusters}
         self._names = UniqueNames()
         self._origins: dict[tuple[StoredSubject, Origin], _Copy] = {}
+        #: Each copy, by the copy that it reads, its broker and the name of its entry.
         self._copies: dict[tuple[_Copy, int, str], _Copy] = {}
         #: What the subscribers at a broker with a subscription could read of one origin.
         self._offers: dict[tuple[int, str, _Copy], dict[_Copy, _Offer]] = defaultdict(dict)
@@ -197,6 +205,7 @@ class StreamLayout:
         return f"{' and '.join(names)} down" if names else "a link at its standby"
 
     def _add_route(self, ends: RouteEnds, routes: StreamRoutes, only_with: str) -> None:
+        """Record the copies on the routes of one requirement, and offer the last one to each subscriber."""
         entries = self._stores.entries_of(ends.requirement)
         stored = stored_subject(entries)
         assert stored is not None
@@ -214,6 +223,7 @@ class StreamLayout:
                     continue  # The subscriber is a standby, which the route reaches only after a link has moved.
                 hops = [hop for leg in legs for hop in leg or ()]
                 passes = all(forwards_all(self._topology.links[hop.link], subscription) for hop in hops)
+                # Copy the whole subscription if every link forwards it, and otherwise only this entry's subjects.
                 wanted = subscription if passes else topics
                 copy = origin = self._origins[stored, streams[0].origin]
                 for held, leg in zip(streams[1:], legs, strict=False):
