@@ -4,8 +4,25 @@ If two more elements may fail, the search looks for three paths. No failure stop
 element that two of them share. The case therefore branches only on the shared elements, and on those that move an end
 to its failover target. In a redundant network the paths share nothing, and one case covers every failure.
 
-`CaseSearch` decides one route, and `CutFinder` many. The solver checks their proofs in `momlint.solvers.routed.cases`.
-`FailureSearch` selects in a similar way the failures that can change a route's shortest paths.
+Suppose that one link may fail, and that a → b → c → e and a → b → d → e join the ends of a route. The first case lists
+both paths, and branches on the link a–b, which they share. The case of a–b finds no path, so that link is a *cut*.
+
+- An *element* is a link, a broker or a group, as `Elements` numbers them. A ``failure`` is a sorted tuple of elements,
+  and ``failed`` holds the links and brokers that they take down.
+- A `Case` covers all tolerated failures that contain one failure. A *case of* ``tolerate`` is something else: one of
+  its alternative sets of limits.
+- A *home* is the broker that clients use in normal operation. Their *server* is the first working broker among that
+  one and its failover targets. A *mover* is an element that stops a server which has a further target.
+- An end is *unprotected* if ``failures.unprotected`` lists its home and its server. A cut is *exempt* if such an end
+  has no path to, or from, any protected transit broker.
+
+The module has five main classes:
+
+    CutFinder       decides many routes
+    CaseSearch      decides one route. The solver checks the proof in `momlint.solvers.routed.cases`
+    Room            says what may still fail in a case
+    FailureSearch   says what may fail together, and selects the failures that can change a route's shortest paths
+    PathFinder      finds one working path
 """
 
 from __future__ import annotations
@@ -105,6 +122,9 @@ class CutFinder:
     neighbour joins if it reaches a working member in each failure, and back. The working members then always reach each
     other, so a route holds if each of its ends stays joined to any member. Those searches are short, and one for each
     end replaces one for each route.
+
+    A *position* is the index of a route among the overlay's pairs. `proof` and `is_proved` grow with each call of
+    `has_cut` or `first`, so read them afterwards.
     """
 
     def __init__(self, query: CutQuery, at_least: int = 0, on_workers: OnWorkers | None = None) -> None:
@@ -145,15 +165,19 @@ class CutFinder:
         return self.best
 
     def _search(self, asked: NDArray[np.bool_]) -> None:
+        """Set `best`. It is updated at each step, so that it holds a cut if a time limit interrupts the search."""
+        # Find any cut, and then a smaller one, until there is none.
         self.best, size = None, self._largest
         while size >= self._at_least and (position := next(self._failing(asked, size), None)) is not None:
             self.best = self._cuts[position]
             size = len(self.best) - 1
         if self.best is None:
             return
+        # Later calls ask for fewer routes, so their cuts cannot be smaller.
         size = self._at_least = len(self.best)
         if self._visits_left <= 0:
             return
+        # Choose the first cut of this size by its `Rank`.
         for position in self._failing(asked, size):
             self._settle(position, size)
             self.best = min(self.best, self._cuts[position], key=self._query.search.failures.known_rank)
@@ -174,6 +198,7 @@ class CutFinder:
                 slow.append(position)
             elif is_cut:
                 yield position
+            # The route holds. Few routes remain, so they get no backbone, but workers may prove them.
             elif waiting.size - done <= many:
                 self._ask_workers(waiting[done:], size)
             elif self._debt[size] > 0:
@@ -183,11 +208,13 @@ class CutFinder:
         yield from (position for position in slow if self._is_cut(position, size, is_quick=False))
 
     def _ask_workers(self, positions: NDArray[np.intp], size: int) -> None:
+        """Let workers prove some routes for the full ``tolerate``. This happens at most once."""
         if self._on_workers is not None and size == self._largest:
             on_workers, self._on_workers = self._on_workers, None
             self._of_workers = on_workers(self._query, [*map(self._route, positions.tolist())]) or {}
 
     def _is_cut(self, position: int, size: int, *, is_quick: bool) -> bool | None:
+        """Return whether at most `size` elements cut a route, or None if a quick search gives up. Record the result."""
         if position in self._cuts and len(self._cuts[position]) <= size:
             return True
         route = self._route(position)
@@ -197,6 +224,7 @@ class CutFinder:
         if isinstance(result, tuple):
             self._cuts[position] = result
             return True
+        # A search with fewer elements than ``tolerate`` allows is no proof of the route.
         if size == self._largest:
             self.proof.routes[route] = result
         self._survives[position] = size
@@ -227,6 +255,7 @@ class CutFinder:
         if not near:
             return waiting
         backbone = Backbone()
+        # Each broker that fails to join has wasted one search, and adds one to the debt.
         self._debt[size] = _grow(query.search, backbone, max(near, key=lambda broker: len(paths.heads[broker])), size)
         is_joined = np.ones(waiting.size, np.bool_)
         for homes, joined in ((self._sources[waiting], backbone.senders), (self._dests[waiting], backbone.receivers)):
@@ -278,9 +307,12 @@ class CaseSearch:
         return cases
 
     def _case(self, ends: Ends, failure: FailedIndices, room: Room) -> tuple[Case, NoPath | None]:
+        """Return the case of a failure, and its cut if it leaves no path between two working ends."""
         failed = self.failures.failed(failure)
+        # Only the failures that stop this home count, so branch on the elements that do.
         if ends.down is not None and ends.down not in failed.brokers:
             return Case(branches=sorted(room.stopping((), [ends.down]))), None
+        # -1 stands for any member of the backbone. None means that no broker serves the end, which needs no path.
         source = first_working(ends.sources, failed) if ends.sources else -1
         dest = first_working(ends.dests, failed) if ends.dests else -1
         if source is None or dest is None or (ends.is_candidate and failed.brokers.issuperset(ends.members)):
@@ -293,6 +325,7 @@ class CaseSearch:
         first = find()
         if isinstance(first, Path):
             return covering_case(room, first, [end for end in (source, dest) if end >= 0], movers, find), None
+        # No path works. The cut is exempt if an unprotected end has lost the protected transit brokers altogether.
         unprotected = []
         for brokers, server, is_source in ((ends.sources, source, True), (ends.dests, dest, False)):
             if brokers and not ends.is_candidate and self._unprotected.issuperset((brokers[0], server)):
@@ -302,12 +335,14 @@ class CaseSearch:
                     # The end stays cut off if more fails, unless it moves.
                     case = Case(branches=sorted(moving(room, (brokers, server))), enclosure=to_core)
                     return case, NoPath(failure, (source, dest), unprotected, to_core, is_exempt=True)
+        # Further failures restore no path, unless they move an end.
         return Case(branches=sorted(movers)), NoPath(failure, (source, dest), unprotected, first, is_exempt=False)
 
 
 def _grow(search: CaseSearch, backbone: Backbone, seed: int, size: int) -> int:
     """Add a broker and each neighbour that may join, those with many links first. Return the number of refused ones."""
     paths, members = search.paths, backbone.members
+    # The heap holds (minus the number of links, the order of discovery, the broker).
     waiting, seen = [(0, 0, seed)], {seed}
     while waiting:
         *_, broker = heappop(waiting)
@@ -331,6 +366,7 @@ def _attached(
     """Yield the homes whose publishers, or else whose subscribers, stay joined to a backbone."""
     enclosed: set[int] = set()
     for home in homes:
+        # An earlier cut has separated this broker from the backbone too. Its routes remain for later searches.
         if home in enclosed:
             continue
         sources, dests, down, *_ = query.ends((home, home))
@@ -406,6 +442,9 @@ def covering_case(
     """
     at_ends = room.stopping((), servers)
     on_first = room.stopping(first.links, first.brokers) - at_ends
+    # `stoppers` holds the elements that stop each path. An `unshared` one stops one path, and a `shared` one several.
+    # Without a shared element, a failure stops at most ``room.most(unshared)`` paths, so one more is enough. Further
+    # paths save no branch once all the stoppers of one path are shared.
     paths, stoppers = [first], [on_first]
     unshared, shared = set(on_first), set[int]()
     while len(paths) <= room.most(unshared) and not any(map(shared.issuperset, stoppers)):
@@ -416,6 +455,7 @@ def covering_case(
         stoppers.append(room.stopping(path.links, path.brokers) - at_ends)
         shared |= unshared & stoppers[-1]
         unshared = (unshared | stoppers[-1]) - shared
+    # One path is enough if the case branches on all its stoppers. That may need fewer branches.
     fewest = min(range(len(paths)), key=lambda number: len(stoppers[number]))
     if len(stoppers[fewest]) <= len(shared):
         return Case([first, paths[fewest]] if fewest else [first], sorted(movers | stoppers[fewest]))
@@ -428,7 +468,11 @@ def larger_failures(failure: FailedIndices, case: Case) -> list[FailedIndices]:
 
 
 class Room:
-    """What may still fail after elements of some `kinds` have failed: at most `size` further elements."""
+    """What may still fail after elements of some `kinds` have failed: at most `size` further elements.
+
+    Elements have the same *kind* if the same limits of ``tolerate`` apply to them. `FailureSearch.room` caches one room
+    for each combination of kinds and size.
+    """
 
     def __init__(self, search: FailureSearch, kinds: Iterable[int], size: int) -> None:
         self._search = search
@@ -440,6 +484,7 @@ class Room:
             for case, left in self._left.items():
                 left[kind[case]] -= 1
         self._most: dict[frozenset[int], int] = {}
+        #: The kinds of which a further element may fail.
         self._open = {kind for kind in range(len(search.kinds)) if self._most_of(frozenset([kind]))}
 
     def stopping(self, links: Iterable[int], brokers: Iterable[int]) -> set[int]:
@@ -557,6 +602,7 @@ class FailureSearch:
     def _branch(
         self, dependencies: Callable[[Failure], Failure], *, is_by_size: bool = False
     ) -> Iterator[FailedIndices]:
+        """Yield the empty failure, and each tolerated one that adds a dependency to a yielded failure."""
         found: set[FailedIndices] = {()}
         waiting: deque[FailedIndices] = deque([()])
         while waiting:
@@ -643,7 +689,11 @@ class _Tree:
 
 
 class PathFinder:
-    """The links of an overlay. A search returns an `Enclosure` if no path works."""
+    """The links of an overlay. A search returns an `Enclosure` if no path works.
+
+    Paths cross only transit brokers, and a *leaf* is any other broker. A search takes an `avoided` link or broker only
+    when it has no other step left.
+    """
 
     def __init__(self, overlay: Overlay) -> None:
         self.is_transit: list[bool] = [True] * overlay.n if overlay.transit is None else overlay.transit.tolist()
@@ -662,7 +712,7 @@ class PathFinder:
                 self._between_leaves.setdefault((tail, head), []).append(link)
 
     def between(self, source: int, dest: int, failed: Failure, avoided: Avoided = NOTHING) -> Path | Enclosure:
-        """Return a path between two working brokers."""
+        """Return a path between two working brokers. A breadth-first search grows from each end until they meet."""
         if source == dest:
             return Path((source,), ())
         direct = [link for link in self._between_leaves.get((source, dest), ()) if link not in failed.links]

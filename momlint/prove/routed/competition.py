@@ -4,6 +4,13 @@ The readers state the rules of each router (`momlint.model.facts.distribution`).
 router at which the paths to two subscribers part. If a reaches both b and c through r, then only r must copy a message.
 
 An edge may use any of its hubs. A broker with transit is its own hub.
+
+An *edge* is a broker without transit, and its hubs are its transit neighbours. An *origin* is a hub at which messages
+enter. A *kind* is a list of rules that several routers share.
+
+    competition_causes   groups the affected topics by the setting at fault
+    Routers              finds the rule that each router applies to an address
+    Forks                finds the routers at which paths part
 """
 
 from __future__ import annotations
@@ -51,6 +58,7 @@ def competition_causes(topology: Topology) -> list[CompetitionCause]:
     for topic, subscribers, has_several in audiences(topology):
         competition = routers.competition(topic.filter, topic.publishers, subscribers)
         if competition is not None:
+            # A higher value of `Certainty` is less certain.
             certainty = competition.certainty if has_several else max(competition.certainty, Certainty.OTHER_ENTRIES)
             found.append((topic, competition._replace(certainty=certainty)))
     causes: dict[object, CompetitionCause] = {}
@@ -233,7 +241,11 @@ class Routers:
 
 
 class _Causes:
-    """Finds the setting that may stop a router from copying the messages of one address."""
+    """Finds the setting that may stop a router from copying the messages of one address.
+
+    A transit router that has only its default rule may adopt the distribution that the hub of a subscriber announces.
+    Without clients of its own, it does harm only if such a hub makes no copies.
+    """
 
     def __init__(
         self,
@@ -382,6 +394,7 @@ class Forks:
             changed = {}
             for hub in self.hubs(direct):
                 changed[hub] = _any_two(served[server] for server in servers[hub] if server not in direct)
+            # Publishers at one hub share a search if they bypass the hubs for the same subscribers.
             difference = frozenset((hub, *sorted(homes)) for hub, homes in changed.items())
             for hub in self.hubs([publisher]):
                 if (hub, difference) not in origins:
@@ -409,6 +422,8 @@ class Forks:
     def _may_fork(self, hub: int, origin: int, at_hubs: _Served) -> bool:
         """Return whether a message from `origin` may have to leave `hub` in two directions, on any paths."""
         parts = self._parts_without(hub)
+        # Without this hub, the others fall into parts. A message can leave towards a part once for each neighbour
+        # there.
         exits = Counter(parts[neighbour] for neighbour in self._core[hub])
         if origin != hub:
             exits[parts[origin]] -= 1  # The message enters over one link.
@@ -417,6 +432,7 @@ class Forks:
         beyond = [other for other in others if exits[parts[other]] > 0]
         targets = Counter(parts[other] for other in beyond)
         local = at_hubs.get(hub, set())
+        # Each local subscriber is a direction. A part gives as many as it has exits, or hubs with subscribers if fewer.
         directions = len(local) + (targets & exits).total()
         return directions > 1 and len(_any_two([local, *(at_hubs[other] for other in beyond)])) > 1
 
@@ -435,6 +451,7 @@ class Forks:
 def _forks_of_tree(origin: int, tree: _Tree, at_hubs: _Served) -> Iterator[int]:
     """Yield the hubs with two directions that lead to different subscribers."""
     directions: dict[int, list[set[int]]] = defaultdict(list)
+    # Go from the furthest hub to the origin. Two subscribers for each direction are enough to tell a fork.
     for hub in (*reversed(tree.parents), origin):
         directions[hub] += ({subscriber} for subscriber in at_hubs.get(hub, ()))
         below = _any_two(directions[hub])

@@ -8,6 +8,14 @@ A context is built in layers, and each reads only the earlier ones:
     SearchContext   this one     the searches for failures, budgets and specifications
 
 The rules add the root causes and the wording in `momlint.rules.routed.context`.
+
+`ask` is the `QueryRunner`, and `needs` holds the broker pairs that the topics require. Budgets are measured in one of
+three ways:
+
+- If the `overlay` already has the failures and next hops that they need, `budgeted` is this context.
+- Otherwise `budget_scope` measures each route in the failures that can change it. The overlay of `budgeted` then holds
+  only the paths that a finding may show.
+- If the routes are too many for that, `budgeted` gets a new overlay with a colour for each tolerated failure.
 """
 
 from __future__ import annotations
@@ -91,9 +99,10 @@ class SearchContext(EngineResults):
         names, declared = self.spec_names, self.declared_overlay
         formulas = path_formulas(names, topology.specs) if self.selects("MOM701") else []
         has_colours = self.selects("MOM407") and "failures.colours" in topology.section_places
+        # The workers scan these colours for transient loops, unless `subnetworks` can divide that scan.
         loop_colours = declared.colours if has_colours and few_relays(declared) is None else 0
         dests: Sequence[int] = range(overlay.n)
-        if not loop_colours:
+        if not loop_colours:  # That scan reads every destination. The formulas alone may need fewer.
             dests = without_twins(topology, overlay, names, formulas, destinations_of(names, formulas))
         seconds = self.ask.timeout or QUESTION_SECONDS
         return spread.destinations(DestinationQuery(overlay, dests, loop_colours, names, formulas, seconds))

@@ -5,6 +5,8 @@ subscriber. If a rule selects ``patients/#``, it also covers the routes to the s
 further set of routes becomes a topic with the name of the selected entry.
 
 The overlay has one path for each route and colour. `other_paths` adds those over another uplink, or after another tie.
+
+An *entry* is an item of ``topics``. An entry with ``for_each`` has several *matches*, which share one `written_entry`.
 """
 
 from __future__ import annotations
@@ -84,6 +86,7 @@ def other_paths(
             if not (with_ties or has_client) or not is_checked(group.first.home, group.last.home):
                 continue
             for colours, shared in search.walks(group.first, group.last, group.colours):
+                # The routes of a group share their path between the hubs. Only a faulty one needs a walk of its own.
                 if not faulty(shared) or (example := group.example(colours)) is None:
                     continue
                 first, last, colour = example

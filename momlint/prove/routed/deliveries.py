@@ -4,6 +4,14 @@ A *delivery* is a message from a source to a destination in one colour (failure 
 *key*, ``(colour * n + dest) * n + source``. The checks mainly read two sets of keys: `EngineResults.broken` (the
 message does not arrive) and `EngineResults.cut` (no path exists). To *replay* a delivery is to follow its next hops
 without an engine, which confirms the result and gives the path for the report.
+
+In the ring a – b – c – d – a, a message goes from a through b to c. If the link a–b fails and the brokers keep their
+routes, that delivery is in `not_arriving` and in `static_route_failures`. It is not in `cut`, because a path through d
+remains. It is not in `broken`, which holds only normal operation while routes are kept.
+
+An *edge* is a broker without transit, and its *hubs* are its transit neighbours. A *service level* is the topics that
+have the same ``tolerate``, and has a context of its own. A *partial* overlay has next hops only towards the
+destinations in `Overlay.routed`.
 """
 
 from __future__ import annotations
@@ -314,6 +322,7 @@ class EngineResults(SourceMap):
         subject = phrase("whether-unused-routes-arrive")
         if (lost := self.refuted(query, subject)).size:
             lost = without(lost, self.refuted(replace(query, kind="connected"), subject))
+        # The array is indexed [position in `dests`, source]. A loss puts every source of its destination at risk.
         is_at_risk[np.searchsorted(dests, distinct(overlay.keys.dest_of(lost)))] = True
         is_at_risk[np.arange(dests.size), dests] = False
         source, row = np.nonzero(is_at_risk.T)
@@ -388,6 +397,7 @@ class EngineResults(SourceMap):
         verdict = self.ask(self._without_failures, question, phrase("whether-paths-exist-normally"))
         if not isinstance(verdict, Refuted):
             return np.empty(0, dtype=np.int64)
+        # The query has only colour 0, so its failing keys are cells: ``dest * n + source``.
         disconnected = self.cut[among(overlay.keys.cell_of(self.cut), verdict.failing)]
         # A pair with a failed endpoint in every colour was never queried. Report it in the first colour.
         unasked = without(verdict.failing, overlay.keys.cell_of(disconnected))
@@ -487,6 +497,8 @@ def repeating(overlay: Overlay, failing: NDArray[np.int64], normal: NormalRoutes
     is_normal = colour == normal.colour
     fails_normally[row[is_normal], source[is_normal]] = True
 
+    # Each run of keys has one colour and one destination. Its sources are the same as in normal operation if each of
+    # them fails normally, and their numbers agree.
     starts = segment_starts(overlay.keys.column_of(failing))
     counts = np.diff(starts, append=failing.size)
     has_same_sources = np.logical_and.reduceat(fails_normally[row, source], starts)

@@ -9,6 +9,9 @@ each required pair. Only `lacking_path` and `beyond_uplinks` include pairs with 
 `RoutedExemptions` counts and names the exempt routes. A route is *exempt* if one of its ends has failed without a live
 failover target, or if no path joins its ends. `undelivered_after_failover` finds the routes that lose delivery once
 their clients have moved.
+
+An *element* is a link, a broker or a group, as `Elements` numbers them. A *colour* is a failure scenario. A *home* is
+the broker that clients use in normal operation. A *service level* is the topics that have the same ``tolerate``.
 """
 
 from __future__ import annotations
@@ -75,6 +78,7 @@ class FailureImpact:
     def survey(self) -> Survey:
         """Return the single points of failure; empty if the query is undecided."""
         asked: Sequence[int] = range(len(self.elements))
+        # Only a single point of failure of all levels together can be one of this level.
         if self._whole is not None:
             asked = self._whole.cutting_any(self.context.needs.pairs)
             if not asked:
@@ -186,6 +190,7 @@ class FailureImpact:
             links, brokers = self.elements.kills([element])
             if not (links or brokers) or not self.elements.promises(topology.tolerate, links, brokers):
                 continue
+            # The clients of this broker may move, so its failure may leave a route in force.
             if not brokers.isdisjoint(topology.takeover):
                 return False
             is_cut_off = self.lacking_path([element]) & ends.exempt_pairs(overlay, self.elements, [element])
@@ -209,6 +214,7 @@ class FailureImpact:
 
     def pairs(self, failed: Sequence[int]) -> NDArray[np.bool_]:
         """Mark the required broker pairs that a failure disconnects (bool[P]), without using the engines."""
+        # Only the single points of failure have shortcuts: the only link of a broker, and a cached batch.
         if len(failed) != 1 or failed[0] not in self.cutting:
             return self.lacking_path(failed) & self.protected
         if failed[0] in self._by_only_link:
@@ -311,6 +317,7 @@ class RoutedExemptions:
         self._local_topics = np.flatnonzero(single)
         brokers = np.array([topology.topics[index].publishers[0] for index in self._local_topics.tolist()], np.int32)
         local, self._local_of_topic = np.unique(brokers, return_inverse=True)
+        #: The ends of each route. The overlay's pairs come first, and then one route for each broker of a local topic.
         self._source = np.concatenate((overlay.pair_source, local))
         self._dest = np.concatenate((overlay.pair_dest, local))
 
@@ -343,7 +350,7 @@ class RoutedExemptions:
         context, overlay = self._context, self._context.overlay
         if not len(self.colours):
             return np.empty(0, np.int64), np.empty(0, np.int64)
-        # A route is exempt if one end has no live broker (`placed` gives -1), or if its ends are disconnected.
+        # A route is exempt if one end has no live broker (`placed_ends` gives -1), or if its ends are disconnected.
         colour, route = failed_ends(context.declared_overlay, self._source, self._dest)
         ends = placed_ends(overlay, colour, self._source[route], self._dest[route], context.topology.takeover)
         stranded = np.minimum(*ends) < 0
@@ -377,6 +384,7 @@ class RoutedExemptions:
         kind_pairs = zip(*np.unravel_index(pairs, shape), strict=True)
         apart = [tolerance.exempting_apart(profiles[source], profiles[dest]) for source, dest in kind_pairs]
         counts: NDArray[np.object_] = np.array(apart, np.object_)[pair_of]
+        # Profiles assume that the two ends use different brokers. Count the other routes one by one.
         for route in self._sharing_a_server().tolist():
             counts[route] = tolerance.exempting(int(self._source[route]), int(self._dest[route]))
         return counts
@@ -384,6 +392,7 @@ class RoutedExemptions:
     def _sharing_a_server(self) -> NDArray[np.intp]:
         """Return the routes whose two ends may be served by the same broker, normally or after failover."""
         topology = self._context.topology
+        # Map each failover target to the homes that it may serve, including itself.
         served = {broker: [broker] for targets in topology.takeover.values() for broker in targets.brokers}
         for failed, targets in topology.takeover.items():
             for target in targets.brokers:
@@ -469,6 +478,7 @@ def undelivered_after_failover(context: EngineResults) -> Undelivered:
     home_source, home_dest = context.failover_pairs
     colour, pair = failed_ends(overlay, home_source, home_dest)
     source, dest = placed_ends(overlay, colour, home_source[pair], home_dest[pair], context.topology.takeover)
+    # An end without a working broker has -1, and is exempt. Two ends at one broker need no route.
     needs_route = (source >= 0) & (dest >= 0) & (source != dest) & np.isin(colour, context.all_colours)
     moved = np.array((colour, home_source[pair], home_dest[pair], source, dest), np.int64)[:, needs_route]
     colours, _, _, sources, dests = moved

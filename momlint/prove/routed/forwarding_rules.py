@@ -2,6 +2,9 @@
 
 If b takes over the publishers of a in the colour ``red``, then ``src_broker`` gets the case "b, if ``src`` is a and
 ``colour`` is ``red``". `momlint.model.routed.forwarding_rules` lists the variables.
+
+An *edge* is a broker without transit that is only a client of its *hub*. An integer named ``colours`` is a set of
+failure scenarios, with one bit for each.
 """
 
 from __future__ import annotations
@@ -56,6 +59,7 @@ def _direct_links(search: WalkSearch) -> Iterator[RuleCase]:
 def _hubs(search: WalkSearch, edges: Iterable[int], variable: str, role: Role) -> Iterator[RuleCase]:
     """Yield the hubs of each edge's working uplinks."""
     for edge in edges:
+        # Each part pairs a set of hubs with the colours in which exactly their uplinks work.
         parts: list[tuple[frozenset[int], int]] = [(frozenset(), search.paths.colours)]
         for hub, arc in search.model.uplinks(edge, role):
             works = search.paths.using(arc)

@@ -8,6 +8,9 @@ searches select the ones that matter instead:
   `momlint.solvers.routed.delivery`).
 
 The rules then report the selected failures like any others. A topic that neither search covers stays undecided.
+
+A *colour* is a failure scenario, and a *cut* is a failure that leaves a route without a path. A route is cut *beyond
+its uplinks* (MOM510) if it has an end in ``failures.unprotected``, but that does not excuse the cut.
 """
 
 from __future__ import annotations
@@ -63,7 +66,7 @@ def listed_failures(topology: Topology, ask: QueryRunner, *, only_loops: bool) -
     is_solvable = _is_solvable(topology, ask)
     unsolved = _unsolved_topics(topology, only_loops=only_loops) if is_solvable else []
     implied = implied_failures(topology, SOLVE_FROM if is_solvable and not unsolved else MAX_IMPLIED)
-    if not implied.beyond:
+    if not implied.beyond:  # `beyond` is the number of failures if they are too many to list, and otherwise 0.
         return list(implied.failures)
 
     subject = phrase("whether-survives-failures", count=implied.beyond)
@@ -84,6 +87,7 @@ def _for_failover(topology: Topology, ask: QueryRunner) -> list[FailedElements]:
     """Return normal operation if it needs no colour, and the failures that break failover."""
     failures = list(implied_failures(replace(topology, tolerate=None)).failures)
     assert topology.tolerate is not None
+    # Clients move only if a broker can fail.
     if not topology.takeover or not (topology.tolerate.brokers or topology.tolerate.groups):
         return failures
 
@@ -189,7 +193,11 @@ def _has_budget(topic: Topic) -> bool:
 
 
 class FailoverSearch:
-    """The search of a topology with ``takeover`` and ``tolerate``."""
+    """Selects the failures that break failover, in a topology with ``takeover`` and ``tolerate``.
+
+    Such a failure stops a broker and all its failover targets, or cuts a route after one of its ends has moved. The
+    ``_select`` methods add those failures to `_selected`, and `failures` returns them.
+    """
 
     def __init__(self, topology: Topology, ask: QueryRunner) -> None:
         assert topology.tolerate is not None
@@ -202,6 +210,7 @@ class FailoverSearch:
         self._needs = Needs.of(overlay.n, topology.topics, split)
         routes = self._needs.pairs if topology.topics else np.arange(overlay.keys.cells)
         sources, dests = (homes.astype(np.int32) for homes in overlay.keys.split_pair(routes))
+        # Clients at one broker need a path only if its publishers and subscribers can move to different targets.
         is_needed = (sources != dests) | np.isin(sources, split)
         self._routes = routes[is_needed]
         self._overlay = replace(overlay, pair_source=sources[is_needed], pair_dest=dests[is_needed])
@@ -211,6 +220,7 @@ class FailoverSearch:
         standbys = list(self._safe_standbys())
         self._select_without_target()
         overlay, takeover = self._overlay, self._topology.takeover
+        # The first query covers the failures of a publisher's home, and the second those of only a subscriber's.
         for role, homes in zip(ROLES, (overlay.pair_source, overlay.pair_dest), strict=True):
             query = CutQuery(overlay, self._elements, self._tolerate, takeover, role)
             may_move = np.isin(homes, [broker for broker in takeover if self._failures.stopping_broker[broker]])
@@ -253,6 +263,7 @@ class FailoverSearch:
                 if working is None:
                     self._selected.add(failure)
                     return True
+                # Each failure that stops all the brokers must stop this one.
                 branches = sorted(failures.room(failure).stopping((), [working]))
                 larger.update(larger_failures(failure, Case(branches=branches)))
             level = larger

@@ -7,6 +7,9 @@
     idle               MOM408   leads to a destination that its colour cuts off
 
 The search reads the condensed tables, and never expands them to colours × brokers².
+
+A *colour* is a failure scenario. A *route*, or *row*, gives a broker's next hop for a destination in some colours, and
+so sets one *entry* in each. An *exact* route names its destination without a wildcard.
 """
 
 from __future__ import annotations

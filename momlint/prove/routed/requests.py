@@ -4,6 +4,9 @@
 all kinds. A new kind of request needs only a new class here.
 
 `momlint.run.workers` implements `Distributor`. The searches depend only on that interface.
+
+An `engine` is the graph engine, an SMT engine or NuSMV. Each offers only the methods that its requests call. A
+*witness* is a result of the graph engine that a solver checks instead of searching itself.
 """
 
 from __future__ import annotations
@@ -115,6 +118,8 @@ def decide_routing(engine: Any, overlay: Overlay, question: RoutingQuery) -> Ver
     if overlay.routed is None or question.kind == "connected":
         verdict: Verdict = engine.decide(overlay, question)
         return verdict
+    # The overlay is partial. The engine must follow the next hops if the destination has some, if they ignore failures,
+    # or if the query counts hops. For all other pairs, it only looks for a path.
     may_meet_failure = not overlay.heals and overlay.changes
     is_followed = overlay.routed[question.dests] | (may_meet_failure or question.kind != "arrive")
     verdicts = []

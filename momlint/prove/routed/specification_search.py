@@ -58,6 +58,7 @@ def with_routes_read(context: SearchContext, names: SpecVocabulary) -> tuple[Ove
 
 
 def moves_of(context: SearchContext, overlay: Overlay) -> Moves:
+    """Return the moves of an overlay for the specifications. `WalkSearch` follows the messages of client edges."""
     return moves(_between_hubs(overlay) if has_client_edges(context.topology) and overlay.routed is None else overlay)
 
 

@@ -4,6 +4,9 @@ The results are plain numeric arrays, so that worker processes can return them.
 
 A scan reads every destination, but only the brokers that *relay*: those that are the next hop of a message for another
 broker. `subnetworks` therefore divides a partial overlay into small ones.
+
+A *partial* overlay has next hops only towards some destinations. A *colour* is a failure scenario. An *entry* is a
+broker's next hop for a destination, and its *key* is ``(colour * n + dest) * n + broker``.
 """
 
 from __future__ import annotations
@@ -65,6 +68,7 @@ def may_relay(overlay: Overlay) -> NDArray[np.bool_]:
     back = overlay.keys.pair(overlay.arc_head, overlay.arc_tail)
     neighbours = np.bincount(overlay.keys.split_pair(distinct(np.concatenate((forth, back))))[0], minlength=overlay.n)
     is_transit = np.ones(overlay.n, np.bool_) if overlay.transit is None else overlay.transit
+    # A broker may relay if it has more than two neighbours, is a best connector, or is the hop of a static route.
     relays: NDArray[np.bool_] = is_transit & (neighbours > 2)
     relays[_best_connectors(overlay, is_transit & (neighbours == 2))] = True
     dests = overlay.destinations

@@ -5,6 +5,9 @@ chooses b, but a router that chooses c makes a loop.
 
 A message that follows only shortest working paths always arrives. A tie can therefore lose it only by leading it to a
 static route, or into a failure while the routes stay fixed.
+
+A *colour* is a failure scenario. An integer named ``colours`` or ``part`` is a set of them, with one bit for each. A
+*home* is the broker that clients use before any failover.
 """
 
 from __future__ import annotations
@@ -61,6 +64,8 @@ class TieSearch:
             for subscriber in subscribers:
                 homes = sources[dests == subscriber.home].tolist()
                 colours = self._paths.serving(subscriber)
+                # If the suspects are no more than the publishers, it pays to search from them first, to narrow the
+                # colours.
                 if len(suspects) <= len(homes):
                     colours = self._losing_colours(towards, suspects, colours)
                 if colours:
@@ -77,6 +82,7 @@ class TieSearch:
         static = model.static_routes.get(dest, {})
         for broker in static:
             senders = {arc.tail for arc in model.arcs_into[broker]} - {dest}
+            # No tie leads to a broker if each neighbour that could send to it has a static route in force.
             may_be_chosen = model.withdraws_routes or not senders <= static.keys()
             if may_be_chosen and not model.is_stub[broker]:
                 suspects.add(broker)

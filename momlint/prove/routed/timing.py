@@ -7,6 +7,9 @@ only along the paths of those findings.
 
 A publisher and a subscriber on the same broker also count as a pair here, because they depend on that broker's
 processing time and availability.
+
+A *colour* is a failure scenario with a number in an overlay, and a `Rank` identifies a scenario of the search. The
+*own* path of a message breaks ties as the overlay does. *Twins* are brokers that differ only in name.
 """
 
 from __future__ import annotations
@@ -70,9 +73,11 @@ class BudgetScope:
         """Describe some routes for a baseline. Like those from the overlay, they name no topic."""
         routes = []
         for group in groups:
+            # A `RouteSet` holds its sources as an integer with one bit for each broker.
             sources = sum(1 << source for source in group.sources)
             is_local = group.measured[0] == group.measured[1]
             for dest in group.dests:
+                # The route from a broker to itself belongs to a group of its own.
                 others = sources ^ 1 << dest if sources >> dest & 1 and not is_local else sources
                 routes.append(RouteSet("", self._names[dest], others, self._names))
         return routes

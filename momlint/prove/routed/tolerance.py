@@ -7,6 +7,10 @@ brokers keep the route a → b → c after a failure, `broken_static_routes` ret
 A failure is a tuple of element ids. ``context.cutting`` is the `FailureImpact`, which computes the pairs that a failure
 disconnects. A bool[P] mask has one value for each required pair. An argument named ``promise`` is the ``tolerate``
 requirement.
+
+A pair is *protected* if ``failures.unprotected`` lists neither of its ends. A failure may cut an unprotected end off.
+It cuts the pair *beyond the uplinks* (MOM510) if each unprotected end still reaches the core, but no path joins the
+two.
 """
 
 from __future__ import annotations
@@ -82,6 +86,7 @@ def smallest_cuts(
     ask, cutting, overlay, topics = context.ask, context.cutting, context.overlay, context.topology.topics
     all_pairs = overlay.keys.pair(overlay.pair_source, overlay.pair_dest)
     cut = np.zeros(len(all_pairs), np.bool_)
+    # If the single failures are known, each remaining cut has at least two elements.
     at_least, reported = (1, cut.copy()) if reported is None else (2, reported)
     remaining = asked_pairs & ~reported & pairs_of_unreported_topics(context, all_pairs, reported)
     if not remaining.any():
@@ -96,6 +101,7 @@ def smallest_cuts(
         if not (new & remaining).any():
             raise ReplayError(phrase("failures-not-replayed", failed=cutting.words(failed)))
         cut |= new
+        # `first_cuts` reads this mask again for its next cut. A topology without topics gets only one cut.
         remaining &= ~cut & pairs_of_unreported_topics(context, all_pairs, reported | cut) & bool(topics)
     if (unproved := remaining & ~finder.is_proved).any() or not finder.is_finished:
         names = list(context.topics_of(all_pairs[unproved]))
@@ -173,6 +179,7 @@ def _lost_under_tolerated_failures(context: SearchContext, tolerate: Tolerate) -
     starts = np.searchsorted(colour, np.arange(static.colours + 1))
     has_path = np.ones(colour.size, dtype=np.bool_)
     for index, failure in enumerate(asked):
+        # An element that is no single point of failure disconnects no protected pair, so it needs no search.
         if len(failure) > 1 or failure[0] in cutting.cutting or tolerate.unprotected:
             # These pairs have no remaining path, so they are exempt or are reported as disconnected.
             cut = np.flatnonzero(cutting.lacking_path(failure) if tolerate.unprotected else cutting.pairs(failure))
@@ -195,6 +202,7 @@ def _lost_in_colours(context: SearchContext, tolerate: Tolerate) -> BrokenRoutes
     for colour in distinct(colours).tolist():
         links = np.flatnonzero(overlay.failed_link[colour]).tolist()
         brokers = np.flatnonzero(overlay.failed_broker[colour]).tolist()
+        # An implied colour is always tolerated. A declared one counts only if ``tolerate`` covers it.
         if colour >= context.named_colours or elements.promises(tolerate, links, brokers):
             asked[colour] = (*links, *(elements.links + broker for broker in brokers))
     order = sorted(asked, key=lambda colour: (len(asked[colour]), asked[colour]))

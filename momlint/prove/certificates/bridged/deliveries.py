@@ -7,6 +7,9 @@ no false one. A client has only one link to a broker, so a path omits that link,
 Two kinds of run-time choice need further paths. At a *fork*, a broker gives a message to one of several links, so the
 proof needs a path for each alternative. An address such as a load balancer may lead to any of several brokers, so the
 proof needs paths for each such *pick*.
+
+An *arc* is one direction of a link, and its `entries` are its filters. An *end node* stands for a client, and has one
+arc to or from its broker. A *requirement* is an entry of ``topics``, or one that momlint derives.
 """
 
 from __future__ import annotations
@@ -136,6 +139,8 @@ class PathChecker:
             return False
         if any(type(number) is not int or not 0 <= number < len(net.arcs) for number in path):
             return False
+        # An arc that `forgets` resets the hop count and the visited brokers. An `unguarded` one neither checks nor
+        # records them.
         hops, visited = 0, set[str | None]()
         before: Arc | None = None
         for arc in (net.arcs[number] for number in path):
@@ -195,6 +200,7 @@ class _Route(NamedTuple):
             fork = forks[path[position]]
             if not fork.optional and sum(number in forks for number in path) <= _MAX_FORKS:
                 forked.setdefault((tuple(path[:position]), fork), {}).setdefault(path[position], []).append(path)
+        # Within one alternative, a topic needs only one arc that delivers it. It must survive every alternative.
         for (stem, fork), by_arc in forked.items():
             lost: list[PrefixedTopics] = []
             for arcs in fork.alternatives:

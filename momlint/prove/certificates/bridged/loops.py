@@ -8,6 +8,9 @@ have the rank 1, and the step to c the rank 0.
 another state. Every endless message path ends in an endless sequence of these steps. The list may contain steps that
 never happen, because it ignores demand-based forwarding and the ``once`` guard. Its order is part of the certificate
 format.
+
+An *arc* is one direction of a link, and its `entries` are its filters. *Split horizon* keeps a message from leaving a
+broker over the link or the connection by which it came. That link or connection is its *group*.
 """
 
 from __future__ import annotations
@@ -115,6 +118,7 @@ def steps_of(net: BridgedNetwork, detail: Detail) -> list[RankedStep]:
     #: The sends of each state that split horizon has blocked for every arrival so far.
     blocked: dict[_State, list[tuple[Arc, _State]]] = {}
     arrivals: list[tuple[_State, Group]] = [(state, None) for state in network.starts()]
+    # The list grows during the loop. A send becomes a step at the first arrival that split horizon lets through.
     for state, entered in arrivals:
         sends = blocked[state] if state in blocked else network.sends(state)
         blocked[state] = []
@@ -200,6 +204,7 @@ class _Network:
             yield from ((self._net.arcs[number], ALL_TOPICS) for number in self._outs[state.broker])
             return
         prefix = state.topics.prefix
+        # A filter can match only if its literal prefix extends the state's prefix, or is a beginning of it.
         candidates = [*self._longer.get((state.broker, prefix), ())]
         for length in range(len(prefix) + 1):
             candidates += self._exact.get((state.broker, prefix[:length]), ())

@@ -6,6 +6,10 @@ failure removes. The checker computes all three from the files again, without th
 `check_domains` checks the claim that the stores survive ``machines``, ``zones`` or ``drains``. For each of these keys,
 the record lists the stores, the members of their clusters, and the assumptions. The checker reads the placement rules
 from the files, and searches the permitted placements again.
+
+A *store* is a replicated queue, stream or topic. A store with 3 copies, of which a write needs 2, survives if no
+failure removes more than 1. A *record* is one topology's part of a certificate. An argument named `keys` lists the
+requirements that the record covers, and are not keys of ``tolerate``.
 """
 
 from __future__ import annotations
@@ -157,6 +161,7 @@ def _counts(net: BridgedNetwork, keys: Collection[str]) -> dict[_Name, _Count]:
         stores = required_stores(net, own)
         for name, count in _counts_in_level(replace(net.topology, tolerate=level.tolerate), stores).items():
             known = counts.get(name)
+            # Keep the worst count: one that is not enough, or else the one that loses most.
             if known is None or not count.is_enough or (known.is_enough and count.lost > known.lost):
                 counts[name] = count
     return counts
@@ -187,6 +192,7 @@ def _count(topology: Topology, cluster: Cluster, store: Store) -> _Count | None:
     if cluster.is_designed and store.holders is not None:
         holders = [*store.holders]  # The voters of a supercluster belong to several clusters.
     zones = store.zones or [(name,) for name in holders]
+    # A store that asks for more copies than it has places counts as having none.
     copies = store.copies if store.copies <= len(holders if store.racks else zones) else 0
     losses = []
     for failed, further in _failures(topology, {member.name for member in cluster.members}, holders):
@@ -197,6 +203,7 @@ def _count(topology: Topology, cluster: Cluster, store: Store) -> _Count | None:
 
 def _dealt_to_failed(copies: int, zones: Sequence[Sequence[str]], failed: Collection[str]) -> int:
     """Deal copies to zones in turn, always to a failed member if possible, and count those on failed members."""
+    # A turn is (round, whether the member works). Sorting deals round by round, and to failed members first.
     turns = (turn for zone in zones for turn in enumerate(sorted(name not in failed for name in zone)))
     return sum(not is_working for _, is_working in sorted(turns)[:copies])
 

@@ -16,6 +16,10 @@ remaining cost) of broker v for d, w(v, u) the cost of the cheapest usable arc t
 Each condition involves only one broker and its neighbours. The base is checked once, without failures. Each state then
 rechecks the cells next to a changed potential, a changed next hop or a failed link, and the cells that failed the base
 check. Time grows with the differences between states. Memory grows with brokers² and the certificate's size.
+
+A *cell* is ``destination * N + broker``, so the cell of a destination itself is a multiple of N + 1. The *base* holds
+the potentials without failures. A *level* says how many claims hold beyond the first: 0 for delivery or disconnection,
+1 for shortest paths, and 2 for the tie-break. The *grade* of a cell is the level that it proves, or -1.
 """
 
 from __future__ import annotations

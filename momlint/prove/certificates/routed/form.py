@@ -14,6 +14,8 @@ compact and deterministic, and unlike compression it cannot expand into a huge i
 Version 1 also has a *legacy* record, which earlier releases wrote. It has only the `LEGACY_CLAIMS` and covers only the
 declared colours. If there are none, it covers the no-failure state and counts that as one colour. Any further change to
 the format needs a new version number.
+
+A *potential* is the remaining path cost from a broker to a destination. A *colour* is a declared failure scenario.
 """
 
 from __future__ import annotations
@@ -69,7 +71,7 @@ class InvalidCertificate(Exception):
 class ClaimedCosts:
     """The claimed path costs between all brokers: those in normal operation, and the changes after each failure.
 
-    A state is a set of failures (see `given.States`). A *cell* is ``destination * N + broker``. `base` is int64 (or
+    A state is a set of failures (see `inputs.States`). A *cell* is ``destination * N + broker``. `base` is int64 (or
     object) [N * N]. State c differs at the cells ``cells[bounds[c]:bounds[c + 1]]`` (ascending), and the same slice of
     `values` holds its potentials. A potential is a cost in units of `Record.unit`, or `CUT` or `NONE`.
     """

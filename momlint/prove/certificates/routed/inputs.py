@@ -176,6 +176,7 @@ class _ArcIndex:
         end = self._first[keys + 1]
         lengths = end - self._first[keys]
         owner = np.repeat(np.arange(keys.size), lengths)
+        # Shift the results of each key so that they end where its run in `_arcs` ends.
         return owner, self._arcs[np.arange(owner.size) + (end - np.cumsum(lengths))[owner]]
 
 
@@ -317,7 +318,7 @@ class CheckerInput:
         linked_hops, hop_of_arc = np.unique(self.tail * self.n + self.head, return_inverse=True)
         static_hops = cell % self.n * self.n + via
         hop_index = np.searchsorted(linked_hops, static_hops)
-        # A next hop without a link gets the extra index ``hop.size``, which never fails.
+        # A next hop without a link gets the extra index ``linked_hops.size``, which never fails.
         is_unlinked = np.append(linked_hops, -1)[hop_index] != static_hops
         hop_index[is_unlinked] = linked_hops.size
         withdrawing_states = len(self.states.failed) if self.topology.withdraws_rows else 0

@@ -1,6 +1,10 @@
 """Builds certificate records from the path costs of a topology.
 
 This module may use the overlay and all searches. The independent checker verifies each record before it is written.
+
+A *record* is one topology's part of a certificate, and `form` describes it. Its ``distances`` are the costs of shortest
+paths, and its ``walks`` those along the next hops. The *base* holds the costs without failures. A *cell* is
+``dest * n + broker``, and a *key* is ``colour * n * n + cell``. Each colour here is one of the record's `States`.
 """
 
 from __future__ import annotations
@@ -70,6 +74,7 @@ def certify(loaded: LoadedTopology, overlay: Overlay, folder: str) -> RoutedCert
     try:
         sources = [[seen_from(folder, file), digest(file)] for file in files]
         record = {"file": sources[0][0], "document": loaded.index, "sources": sources, **claims(topology, overlay)}
+        # `form.write` recognises the format by this first field.
         if "leaves" in record:
             record = {"leaves": record["leaves"], **record}
         check_record(topology, record)
@@ -275,6 +280,7 @@ def _levels(
     for first in range(0, compared, _COLOURS):
         last = min(first + _COLOURS, compared)
         distances = _by_key(best, keys, first, last)
+        # ``NONE - 1`` is no cost and no broker, so it stands for an entry that a table lacks.
         shortest[keys.dest_of(_differing(_by_key(walks, keys, first, last), distances, NONE - 1))] = False
         # An entry for an unreachable destination does not affect the level.
         actual = _in_colours((overlay.delta_key, overlay.delta_next), keys, first, last)

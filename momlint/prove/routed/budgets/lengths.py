@@ -9,7 +9,13 @@ colours of the overlay.
     LengthSearch   does so by cases, if several elements may fail at once
     Router         finds the paths of one route after one failure
 
-A *scenario* is a declared colour or a tolerated failure. The *own* path of a message breaks ties as the overlay does.
+- A *budget* limits one *measure* of a topic: its latency or its hops. A *length* is a value of that measure. Routers
+  choose paths by their *cost*, so equally cheap paths (*ties*) may differ in length.
+- The *own* path of a message breaks ties as the overlay does.
+- A *scenario* is a declared colour or a tolerated failure. Its `Rank` identifies it, and gives the order.
+- *Twins* are non-transit brokers (*leaves*) that differ only in name. See `reductions`.
+- The *witness* lets a solver confirm the lengths. Each of its *rows* (a, b, c) claims that a ≥ b + c.
+- A *case* covers all tolerated failures that contain some elements. See `momlint.prove.routed.cases`.
 """
 
 from __future__ import annotations
@@ -107,6 +113,7 @@ class RouteSearch:
         tolerate = topology.tolerate if needs_failures else None
         self.selects_failures = tolerate is not None
         routes = _in_search_order(groups_of_ends.values())
+        # Only the search by cases uses the limits, and it runs only if several elements may fail at once.
         limits = {} if is_exact or tolerate is None or max(case.size for case in tolerate.cases) < 2 else self._limits()
         self._query = LengthQuery(routes, tolerate or Tolerate(), colours.MAX_IMPLIED, solver, seconds, limits)
         self._measured = self._measure(self._query)
@@ -200,6 +207,7 @@ class RouteSearch:
             for (aspect, limit), (_, lengths) in product(limits, self.lengths_of(budget.topic)):
                 witness.rows.add((limit, 0, max(lengths.highest([aspect]), 0)))
                 if lengths.proved is not None:
+                    # If the cases prove no limit, ``limit + 1`` makes the solver refuse the witness.
                     witness.rows.add((limit, 0, lengths.proved.get(aspect, limit + 1)))
         return witness
 
@@ -235,6 +243,7 @@ def _in_search_order(topics: Iterable[Sequence[TwinRoutes]]) -> list[Route]:
     size_class: dict[Route, int] = {}
     for groups in sorted(topics, key=len):
         for group in groups:
+            # Topics of about the same size share a class, in which the routes are sorted by their shared end.
             size_class.setdefault(group.measured, len(groups).bit_length())
     shared_ends = SharedEnds(size_class)
     return sorted(size_class, key=lambda route: (size_class[route], shared_ends.of(route), route))
@@ -381,6 +390,7 @@ class RouteMeter:
                 return NOTHING_FAILED
             return Failure(frozenset(choices.links), frozenset((choices.source, choices.dest, *choices.brokers)))
 
+        # The declared colours come first. The tolerated failures follow, either listed here or searched by cases.
         scenarios = self._colours.ranks(dependencies(NOTHING_FAILED)) if self._colours.failed else []
         lengths = RouteLengths()
         by_cases = self._by_cases if with_tolerated and self._most and self._takes_cheapest_paths(route) else None
@@ -396,6 +406,7 @@ class RouteMeter:
         return lengths if by_cases is None else self._with_cases(lengths, route, by_cases, is_outward=is_outward)
 
     def _takes_cheapest_paths(self, route: Route) -> bool:
+        """Return whether a route's messages follow only the shortest working paths, as the search by cases needs."""
         servers = self._model.servers_of(route[1:], "subscribers")
         return not any(self._model.leaves_shortest_paths(server.broker) for server in servers)
 
@@ -414,6 +425,7 @@ class RouteMeter:
                 for each in measures or self._measures
             }
             for measure in measures:
+                # A length within the lowest limit matters only if it is the highest latency of all routes.
                 floors = [limit for aspect, limit in limits if aspect.measure == measure and aspect.has_failure]
                 if measure == "latency":
                     self._slowest = max(self._slowest, peaks[measure])
@@ -431,7 +443,7 @@ class RouteMeter:
                 lengths.keep(Aspect(measure, has_failure, any_tie=False), own[measure], scenario)
                 lengths.keep(Aspect(measure, has_failure, any_tie=True), longest[measure], scenario)
         lengths.proved = {}
-        for aspect, limit in sorted(limits, reverse=True):
+        for aspect, limit in sorted(limits, reverse=True):  # The lowest limit that holds is written last.
             if limit >= lengths.highest([aspect, aspect._replace(has_failure=False)]):
                 lengths.proved[aspect] = limit
         if self._witness is not None:
@@ -502,6 +514,7 @@ class _DeclaredColours:
             colours.update(self._of_link.get(link, ()))
         for broker in needed.brokers:
             colours.update(self._of_broker.get(broker, ()))
+        # A colour that spares the needed links and brokers leaves the paths as they are, so one stands for all.
         for colour, failed in self.failed.items():
             if any(failed) and colour not in colours:
                 colours.add(colour)
@@ -526,7 +539,7 @@ class ClosedCase(NamedTuple):
 
 
 class LengthSearch:
-    """The search of one model.
+    """Measures a route by cases, without listing the tolerated failures.
 
     A failure that spares momlint's own path keeps that path, and can only remove equally cheap ones. The search
     therefore measures all ties, but branches only on the own path. It stops where further paths bound the rest: routers
@@ -568,6 +581,8 @@ class LengthSearch:
                     longest: _Lengths = {"latency": start + latency, "hops": hops}
                     yield Measured(failures.known_rank(failure), any(failed), lengths, longest)
                     most = self._most_cost(source, ceilings())
+                    # If even the own path costs more than `most`, no path can give a bound. With -1 the search finds
+                    # none, so the case branches on the whole own path.
                     find = search.finder(failed, most if most >= sum(arc.cost for arc in own) else -1)
                     case = covering_case(room, _path_of(source, own), (source, dest), movers, find)
                     case = case._replace(labels=labels)
@@ -641,6 +656,7 @@ class _CheapestPaths:
     def own_path(self, failed: Failure) -> tuple[tuple[Arc, ...] | None, Labels]:
         """Return the cheapest path that takes the first hop at each tie, if any path works, and the labels of all."""
         costs, entering = self._search(failed, NOTHING, float("inf"), wants_ties=True)
+        # Each label holds the cost, the highest latency and the most hops of the cheapest paths up to a broker.
         reached = {self._start: (0, 0, 0)}
         before = 0 if self._is_forward else 1  # The position in an arc of the broker that the search has come from.
         for broker, cost in costs.items():
@@ -653,6 +669,7 @@ class _CheapestPaths:
         labels = Labels(self._is_forward, self._remaining, reached)
         if self.goal not in costs:
             return None, labels
+        # Go back from the goal over all cheapest paths, and keep the first arc out of each broker.
         first_arc: dict[int, Arc] = {}
         visited, waiting = {self.goal}, [self.goal]
         while waiting:
@@ -694,6 +711,7 @@ class _CheapestPaths:
         order = 1 if wants_ties else -1
         costs: dict[int, int] = {}
         offers, entering = {self._start: 0}, {self._start: list[Arc]()}
+        # The heap holds (the estimate of the whole path, the tie-break, the broker).
         waiting = [(0, 0, self._start)]
         while waiting and waiting[0][0] <= most:
             broker = heappop(waiting)[2]
@@ -703,7 +721,7 @@ class _CheapestPaths:
             if broker == goal:
                 break
             onward = steps[broker]
-            if is_leaf_goal:
+            if is_leaf_goal:  # `steps` leads only to transit brokers.
                 last = model.hops[broker].get(goal, ()) if self._is_forward else model.hops[goal].get(broker, ())
                 onward = onward + [(goal, arc) for arc in last]
             for neighbour, arc in onward:
@@ -745,6 +763,7 @@ class Router:
             static = self._model.static_routes.get(dest)
             if static is None or static.keys().isdisjoint(choices.steps):
                 return choices
+        # The message may leave the shortest paths, at a static route or at a hub. Follow it broker by broker.
         if dest not in self._static:
             self._static[dest] = Towards(self._model, dest)
         return self._static[dest].choices(source, failed, has_failure=any(failed))
@@ -761,6 +780,7 @@ class Router:
         model = self._model
         starts = self._attachments(source, model.transit_heads[source], failed)
         ends = self._attachments(dest, model.transit_tails[dest], failed)
+        # A tree grows from each *root*, and is asked for its paths to each *tip* at the other end.
         roots, tips = (starts, ends) if is_outward else (ends, starts)
         # Each candidate has a cost, the arcs at its leaves, and the tree that holds the rest of its paths to a tip.
         candidates: list[tuple[int, tuple[Arc, ...], PathTree | None, int]] = []

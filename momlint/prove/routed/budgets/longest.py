@@ -3,6 +3,18 @@
 Suppose that a → b → d and a → c → d are the shortest paths of a route. A colour that fails none of their links and
 brokers leaves the route with the same two paths, so one search covers all such colours. The other colours are divided
 by the first of those elements that they fail, and each part is searched in the same way with that element down.
+
+    Choices      all paths that one message may take, as the arcs out of each broker
+    Towards      finds those choices for one destination, while some elements are down
+    PathSearch   divides the colours into parts that have the same choices
+    Branches     holds the choices of those parts, and their longest path
+
+A *colour* is a failure scenario. An integer named ``colours``, ``part`` or ``mask`` is a set of them, with bit c for
+colour c. An integer named ``colour`` is a single one.
+
+The *own* path breaks each tie as the overlay does. An *edge* is a broker without transit, and its *hubs* are its
+transit neighbours. A *row* of a table is a static route. A row (a, b, c) of a *witness* claims to the solver that
+a ≥ b + c.
 """
 
 from __future__ import annotations
@@ -45,6 +57,7 @@ class Choices:
 
     source: int
     dest: int
+    #: The arcs out of each broker that the message may reach. A broker without any keeps or drops it.
     steps: dict[int, list[Arc]] = field(default_factory=dict)
     links: set[int] = field(default_factory=set)
     brokers: set[int] = field(default_factory=set)
@@ -60,7 +73,7 @@ class Choices:
         for arc in arcs:
             steps.setdefault(arc.tail, []).append(arc)
         choices = cls(source, dest, steps, {arc.link for arc in arcs}, {arc.head for arc in arcs})
-        if len(arcs) == len(steps) - 1:
+        if len(arcs) == len(steps) - 1:  # Each broker but the destination has one arc.
             choices.path = choices.own_path()
         return choices
 
@@ -72,6 +85,7 @@ class Choices:
         broker = self.source
         while broker not in taken and (arcs := self.steps[broker]):
             arc = min(arcs)
+            # The first next hop is one that drops the message.
             if self.dropping.get(broker, arc.head) < arc.head:
                 break
             taken[broker], broker = arc, arc.head
@@ -234,6 +248,7 @@ class PathSearch:
         is_asked[colours] = True
         self.colours = _mask(is_asked)
         self._with_failure = _mask(np.logical_or(overlay.failed_link.any(axis=1), overlay.failed_broker.any(axis=1)))
+        #: The colours in which each link and each broker fails. One that never fails has no entry.
         self._failing_link = _masks(overlay.failed_link)
         self._failing_broker = _masks(overlay.failed_broker)
         self._towards: Towards | None = None
@@ -310,6 +325,8 @@ class PathSearch:
                 yield alike, choices
                 colours &= ~alike
             return
+        # Each item holds some colours, and elements that have failed in all of them. The colours that fail a further
+        # element on the way get an item of their own. The rest share these choices.
         waiting = [(NOTHING_FAILED, colours)]
         while waiting:
             failed, colours = waiting.pop()
@@ -349,6 +366,8 @@ class Towards:
         model = self._model
         if model.follows_hubs(source, self.dest):
             return self._over_cheapest_uplinks(source, failed, has_failure=has_failure)
+        # With `replaces_tables`, configured routes apply only while nothing has failed, and computed ones after that.
+        # Brokers that do not heal compute their paths as if nothing had failed.
         uses_tables = not (model.replaces_tables and has_failure)
         computes = model.computes_routes and (has_failure or not model.replaces_tables)
         known_failed = failed if model.topology.heals else NOTHING_FAILED
@@ -547,6 +566,7 @@ class Towards:
             reach = self._tree.reach(broker, failed)
             # The order of the neighbours in the file decides which of two equally long paths a finding shows.
             return [] if reach is None else sorted(reach[1], key=lambda arc: (hops[arc.head][0].link, arc.link))
+        # The tree holds no stub, so compare the paths through each neighbour.
         costs: dict[Arc, int] = {}
         for next_hop, parallel in hops.items():
             if (reach := self._tree.reach(next_hop, failed)) is not None:

@@ -2,6 +2,10 @@
 
 A *subscription* is a budget with one broker that may serve its subscribers. `search` takes any run of subscriptions,
 and the results of consecutive runs add up to that of the whole.
+
+A measure, latency or hops, is *tied* if equally cheap paths may differ in it. Only such a measure needs its longest
+path, because the overlay's own path gives the length of any other. The *witness* lets a solver confirm the lengths:
+each of its rows (a, b, c) claims that a ≥ b + c.
 """
 
 from __future__ import annotations
@@ -59,6 +63,7 @@ def search(model: BudgetModel, overlay: Overlay, query: PathQuery) -> FoundPaths
         proportional = [measure for measure in MEASURES if not model.may_tie(measure)]
         bypasses = {measure: paths.bypasses(measure, found.witness.rows) for measure in proportional}
         for budget, subscriber in query.subscriptions:
+            # A bypass gives an upper bound and no path, so it serves only the witness. See `reductions`.
             needs_only_bound = query.solver is not None and budget.measure not in query.tied
             may_bypass = needs_only_bound and not model.leaves_shortest_paths(subscriber.broker)
             for case in paths.cases(budget, subscriber, bypasses.get(budget.measure) if may_bypass else None):

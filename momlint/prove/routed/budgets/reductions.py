@@ -39,7 +39,11 @@ _link_traits = all_fields_except(
 
 
 class Bypasses:
-    """The bypasses of one measure, given the colours that fail each link and broker. They add their steps to `rows`."""
+    """The bypasses of one measure, given the colours that fail each link and broker. They add their steps to `rows`.
+
+    A set of colours (failure scenarios) is an integer with one bit for each. A row (a, b, c) claims to the solver that
+    a ≥ b + c.
+    """
 
     def __init__(
         self,
@@ -79,6 +83,7 @@ class Bypasses:
             if bypass is None or bypass.length > room:
                 unproved |= failing
             else:
+                # One bypass is not enough in a colour that also fails an earlier gap, or the bypass itself.
                 unproved |= failing & (failing_earlier | bypass.failing)
                 longest = max(longest, bypass.length)
             failing_earlier |= failing
@@ -166,6 +171,7 @@ class Twins:
                     size -= 1
             if size:
                 first = next(_routes(sources[:2], dests[:2]))
+                # All topics share the first route between two classes.
                 measured = self._measured.setdefault(classes, first)
                 self.is_used |= size > 1 or measured != first
                 yield TwinRoutes(sources, dests, size, measured)

@@ -3,6 +3,9 @@
 Links and brokers fail independently, each with probability 1 - ``availability``. Floating-point products of that many
 factors would lose precision, so probabilities are integer multiples of one unit. Each colour's weight follows from the
 no-failure weight by a few multiplications and exact divisions.
+
+A *colour* is a failure scenario. With two links of availability 0.9, the unit is 1/100. Normal operation then has the
+weight 81, and the failure of either link alone has the weight 9.
 """
 
 from __future__ import annotations

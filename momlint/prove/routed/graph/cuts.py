@@ -5,6 +5,9 @@ In the line a – b – c, both links are *bridges*, and b is an *articulation p
 Bridges and articulation points use lowpoints (R. Tarjan, Depth-first search and linear graph algorithms, 1972). Strong
 bridges and strong articulation points come from forward and backward dominators (G. Italiano, L. Laura, F. Santaroni,
 2012).
+
+In a network with one-way links, a *dominator* of a broker lies on every path from a root to it. A *dead end* is a
+broker with one link. A *colour* is a failure scenario.
 """
 
 from __future__ import annotations
@@ -70,6 +73,7 @@ def forest(graph: AdjacencyLists) -> Forest:
     n, out = graph.n, graph.out
     first = [-1] * n
     last = [-1] * n
+    # The lowpoint of a broker is the lowest preorder number that its subtree reaches without its parent link.
     low = [0] * n
     root = [-1] * n
     parent = [-1] * n
@@ -255,6 +259,7 @@ def disconnected_cells(overlay: Overlay, colours: NDArray[np.integer]) -> Iterat
     brokers, two_way = np.arange(overlay.n), is_two_way(overlay)
     for colour, is_outside in _outsiders(overlay, colours):
         live = live_arcs(overlay, colour)
+        # If the outsiders have no working link, exactly their own pairs lack a path. All others meet at the anchor.
         if not (is_outside[overlay.arc_tail[live]] | is_outside[overlay.arc_head[live]]).any():
             isolated = np.flatnonzero(is_outside)[:, None]
             cells = np.concatenate((overlay.keys.cell(isolated, brokers), overlay.keys.cell(brokers, isolated)))
@@ -287,7 +292,10 @@ def disconnected_pairs(
 
 
 def _outsiders(overlay: Overlay, colours: NDArray[np.integer]) -> Iterator[tuple[int, NDArray[np.bool_]]]:
-    """Yield the colours in which some brokers lack a path to or from the anchor, with a mask (bool[N]) of them."""
+    """Yield the colours in which some brokers lack a path to or from the anchor, with a mask (bool[N]) of them.
+
+    The *anchor* is one well-connected transit broker. See `disconnected_pairs`.
+    """
     n = overlay.n
     is_transit = np.ones(n, np.bool_) if overlay.transit is None else overlay.transit
     if not is_transit.any():

@@ -19,6 +19,10 @@ The engine works with numpy on the condensed routing tables, and never expands t
     single points of failure   `survey`, or `survey_with_stubs` if some brokers carry no transit
 
 `GraphWitnesses` computes the labels with which an SMT solver confirms large queries.
+
+An *entry* is the next hop of the broker `loc` towards `dest`. The *base* holds the entries of normal operation, and a
+*delta* replaces one in a colour (failure scenario). `failing_walks` explains the *turns*. In this module, a *row* is
+the position of a queried destination, and a *case* is a colour with a row.
 """
 
 from __future__ import annotations
@@ -189,10 +193,12 @@ class _Base:
         self.dests = distinct(dests)
         self.row_of = np.full(n, -1, np.int32)
         self.row_of[self.dests] = np.arange(self.dests.size, dtype=np.int32)
+        #: Marks the queried pairs (bool[row, source]).
         self.asked = np.zeros((self.dests.size, n), bool)
         self.asked[self.row_of[dests], sources] = True
         self.hop = _usable_hops(overlay, network, self.dests)
         count = count_hops(self.hop, self.dests)
+        #: The number of hops from each broker (int32[row, loc]). `hop` holds the next hop itself.
         self.hops = np.where(count == NEVER, _NEVER, count)
         row, loc = np.nonzero(self.asked & (self.hops > bound))
         #: The queried pairs that fail in the base, as sorted ``dest * n + source``.
@@ -219,6 +225,7 @@ class _Base:
         hops = self.hops.ravel()
         order = np.argsort(hops, kind="stable")
         order = order[: np.searchsorted(hops[order], _NEVER)]
+        # A level holds the entries with one hop count. The furthest come first, and pass their values on.
         levels = np.searchsorted(hops[order], np.arange(int(hops[order[-1]]) + 2))
         for level in range(levels.size - 2, 0, -1):
             place = order[levels[level] : levels[level + 1]]
@@ -301,6 +308,7 @@ def _turns(base: _Base, colours: NDArray[np.int64]) -> _Turns:
     if hit.size:
         # Base hops that failed and that no delta replaces.
         of_hit, place = base.users.members(dead.hop[hit])
+        # `place` already packs the row and the broker, so the case gets row 0.
         cut = base.place.pack(case_of.pack(np.searchsorted(colours, dead.colour[hit])[of_hit], 0), place)
         cut = cut[~among(cut, key)]
         if cut.size:
@@ -332,6 +340,7 @@ def _follow(base: _Base, turns: _Turns, table: NDArray[np.int32]) -> NDArray[np.
     position = hop[going].astype(np.int64)
     row = turns.row[going]
     dest = base.dests[row]
+    # Adding a broker to `column` gives its index in `base_hop`, and adding it to `start` gives that in `table`.
     column, start = base.place.pack(row, 0), base.place.pack(turns.case[going], 0)
     mark = np.full(going.size, -1, np.int64)  # Brent's cycle detection: a loop revisits its mark
     # Move all messages along the base hops until each arrives, is dropped, loops or meets a turn.
@@ -345,7 +354,7 @@ def _follow(base: _Base, turns: _Turns, table: NDArray[np.int32]) -> NDArray[np.
             onward[going[ended]] = np.where(has_arrived[ended], arrived, turn[ended])
         after = base_hop[column + position].astype(np.int64)
         keep = np.flatnonzero(~ended & (after != NO_HOP) & (after != mark))
-        if step & (step - 1) == 0:
+        if step & (step - 1) == 0:  # The mark moves at each power of two.
             mark = position
         going, position, mark = going[keep], after[keep], mark[keep]
         dest, column, start = dest[keep], column[keep], start[keep]
@@ -371,7 +380,7 @@ def _visit_upstream(
     """
     n, bound = base.n, base.bound
     before = base.hops[turns.row, turns.loc]
-    if bound >= n - 1:
+    if bound >= n - 1:  # Each path that arrives meets this bound, so its length does not matter.
         differs = (before == _NEVER) != (hops == _NEVER)
     else:
         differs = (before != hops) & ((before <= bound) | (hops <= bound))
@@ -411,6 +420,7 @@ def _failing(
     keys, failed = base.overlay.keys, base.overlay.failed_broker
     key = broken
     if base.failing.size:
+        # A pair that fails in the base fails in each colour that does not restore it.
         base_failures = keys.in_colour(colours[:, None], base.failing).ravel()
         if restored.size:
             restored = np.sort(restored)
@@ -441,6 +451,7 @@ def survey(overlay: Overlay, elements: Elements, asked: Sequence[int]) -> Survey
     if singles is not None:
         cuts += [cut for cut in singles.bridges() if cut.element in wanted]
         cuts += [cut for cut in singles.articulation_points() if cut.element in wanted]
+        # A group fails several elements at once, so it needs a search of its own.
         rest = [element for element in asked if elements.kind(element) == "group"]
         connected = singles.connected
     else:
@@ -480,6 +491,7 @@ class _Singles:
         for below in self.forest.bridges:
             first, last = self.forest.first[below], self.forest.last[below]
             within = self.order[first:last]
+            # An outside source loses the destinations in the subtree, and an inside source loses all others.
             count = self.along[:, last] - self.along[:, first]
             count[within] = self.along[within, -1] - count[within]
             label = np.zeros(self.n, dtype=np.int32)

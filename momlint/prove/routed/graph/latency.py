@@ -8,6 +8,10 @@ Values are integer multiples of a common unit, so links of 0.1 and 0.2 ms meet a
 
 Each pair is followed once in the base tables. It is followed again only in colours that change an entry on its path, or
 fail one of its links or endpoints.
+
+A *colour* is a failure scenario, and the *base* tables are those of normal operation. An *exception* is a pair with a
+colour in which it must be followed again. Suppose that a → b → c takes 2 ms, and that colour 3 fails b–c. `Timings`
+then holds 2 ms for the pair, and one exception with the result in colour 3.
 """
 
 from __future__ import annotations
@@ -188,6 +192,7 @@ class Timings:
 
         The result keeps `first_as_base`, but it no longer tells what happens in any other colour with a failure.
         """
+        # `first_as_base` is computed from these leading exceptions, so they must stay.
         is_kept = self.colour < self.first_as_base[self.pair]
         has_failure = np.logical_or(overlay.failed_link.any(axis=1), overlay.failed_broker.any(axis=1))
         is_kept |= ~has_failure[self.colour]
@@ -271,6 +276,7 @@ class _Touches:
         touch = Packing(overlay.colours)  # packs (cell, colour)
         touches = np.concatenate((touch.pack(cell[keep], colour[keep]), touch.pack(more_cell, more_colour)))
         cell, self.colour = touch.split(distinct(touches))
+        #: The colours of the entry ``row * n + loc`` are ``colour[start[entry]:start[entry + 1]]``.
         self.start = np.searchsorted(cell, np.arange(seen.size + 1))
 
     def counted(self, source: NDArray[np.int32], dest: NDArray[np.int32]) -> NDArray[np.int64]:

@@ -4,9 +4,16 @@ Brokers switch at different times. A destination can loop exactly when the union
 cycle. A simple cycle visits each broker once, so some mix of old and new tables produces it. Mixes need not be
 enumerated.
 
+Suppose that a normally sends the messages for d to b. After the link b–d fails, b sends them to a, and a to c. If b
+switches first, a message circles between a and b until a switches too.
+
 Only changed entries have two next hops. Both are followed through the base to the next changed entry, for all colours
 and destinations at once. Entries without a successor or predecessor are then removed repeatedly (*peeling*). The
 remaining *core* contains the cycles.
+
+A *colour* is a failure scenario. An *entry* is a broker's next hop for a destination, and the *base* holds those of
+normal operation. A *group* is a colour with a destination, packed as ``colour * n + dest``. `before` and `after` are an
+entry's successors under the old and the new next hop.
 """
 
 from __future__ import annotations
@@ -297,7 +304,9 @@ class _Union:
         self.colour, self.dest = overlay.keys.split_column(self.group)
         self.dead = network.dead_mask if phase == "failed" else None
         starts = segment_starts(self.group)
+        #: The group of each changed entry, numbered from 0.
         self._number = run_numbers(starts, self.key.size)
+        #: Adding a broker gives its index in the flattened `column`, for the destination of each changed entry.
         self._row_start = overlay.keys.cell(self.dest - block.first, 0)
         self._upstream = Upstream(subtrees, starts.size, self._number, self._row_start + self.loc)
         self._next_change = self._next_changes(column, self.colour[starts])
@@ -315,6 +324,7 @@ class _Union:
         else:
             hop = column.ravel()[upstream.cell]
             is_dropped = self._alive(colours[upstream.group], self.overlay.keys.loc_of(upstream.cell), hop) != hop
+            # Count the failed hops on the way to that entry. A message that meets one never gets there.
             change, drops = upstream.next_marks(is_dropped.astype(np.int64))
             change[drops > 0] = _OUT
         return np.append(change, _OUT).astype(np.int32)

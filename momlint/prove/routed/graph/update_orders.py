@@ -12,6 +12,9 @@ proves that no order exists.
 Otherwise, a search visits each set of switched brokers at most once. A broker whose new paths cross only switched
 brokers is safe and switches immediately. An exhausted search proves that no order exists. After `MAX_SETS` sets, the
 result is unknown.
+
+A *core* holds the brokers that may loop for one destination. Its `before` and `after` map a broker to the next one of
+the core, under the old and the new table.
 """
 
 from __future__ import annotations
@@ -169,7 +172,7 @@ class _Search:
             depth = len(levels)
             if enter(changed | self.bit[broker]):
                 return tuple(order)
-            if len(levels) == depth:
+            if len(levels) == depth:  # That set was visited before, so undo the choice.
                 order.pop()
         return None
 

@@ -9,6 +9,10 @@ kept. An edge is a client of its hub. Suppose that ``mill`` uses its uplink to `
 
 The overlay holds one choice: each edge uses the hub of its cheapest working uplink. The package `uplinks` adds the
 other choices.
+
+An *edge* is a broker without transit, its *hubs* are its transit neighbours, and the *core* is all transit brokers. A
+*row* is a configured route, or its index. A *wider* row matches more destinations than the row that hides it, and
+applies only while that one is withdrawn. A *cell* is a destination with a broker.
 """
 
 from __future__ import annotations
@@ -142,6 +146,7 @@ def build(
     )
     over_hubs = hub_routed(topology)
     if is_computed and n:
+        # The entries for an edge are copied from those for its hubs, so a partial overlay needs both.
         if over_hubs and routed is not None:
             hubs = arcs.tail[np.isin(arcs.head, list(over_hubs)) & ~is_transit[arcs.head] & is_transit[arcs.tail]]
             routed = over_hubs.union(routed, hubs.tolist())
@@ -178,6 +183,8 @@ def _with_computed_routes(topology: Topology, overlay: Overlay, routed: Collecti
     overlay = with_routes(overlay, None if routed is None else list(routed))
     static = static_entries(topology)
     if overlay.routed is not None:
+        # A message may leave the shortest working paths at a static route, or if next hops ignore a failure. The
+        # engines must follow it, so its path needs entries.
         may_leave = np.full(overlay.n, not overlay.heals and overlay.changes)
         may_leave[static.dest] = True
         is_followed = may_leave[overlay.pair_dest]
@@ -187,6 +194,7 @@ def _with_computed_routes(topology: Topology, overlay: Overlay, routed: Collecti
         return overlay
     # The base is new and may be large, so the static routes replace its entries in place.
     overlay.base_row[static.dest, static.loc] = static.row
+    # Several routes may name one entry. The last assignment remains, and only that route counts from here on.
     wins = overlay.base_row[static.dest, static.loc] == static.row
     static = StaticEntries._make(values[wins] for values in static)
     overlay = _with_static_deltas(topology, overlay, static)
@@ -269,6 +277,7 @@ def _without_non_transit_hops(
     at = np.arange(n, dtype=np.int32)
     stub = ~transit
     dest = Keys(n).dest_of(key)
+    # A hop to a non-transit broker stays if that is the destination, or the broker itself, which makes a loop.
     through_stub = (base != NO_HOP) & stub[np.maximum(base, 0)] & (base != at[:, None]) & (base != at[None, :])
     delta_through_stub = (hop != NO_HOP) & stub[np.maximum(hop, 0)] & (hop != dest) & (hop != Keys(n).loc_of(key))
     usable_base = np.where(through_stub, np.int32(NO_HOP), base)
@@ -285,6 +294,7 @@ def _with_static_deltas(topology: Topology, overlay: Overlay, static: StaticEntr
     instead = entries_of(overlay, *overlay.keys.split(withdrawn))
     instead_row = np.full(withdrawn.size, NO_ROW, np.int32)
     withdrawn_cell = overlay.keys.cell_of(withdrawn)
+    # The first wider row that is not withdrawn too replaces a withdrawn one. Without any, the computed hop does.
     for wider in _hidden_entries(topology):
         cells = overlay.keys.cell(wider.dest, wider.loc)
         applies = (instead_row == NO_ROW) & among(withdrawn_cell, cells) & ~among(withdrawn, _withdrawn(overlay, wider))
@@ -410,7 +420,11 @@ def uplink_counts(overlay: Overlay) -> tuple[NDArray[np.int64], NDArray[np.int64
 
 
 class _HubRoutes:
-    """Builds the new entries. A *state* is a colour, or `_base_state` for the base table."""
+    """Builds the new entries. A *state* is a colour, or `_base_state` for the base table.
+
+    The base is the last state. `_route_to` and `_route_from` write the base in place, and append their deltas to
+    `_keys`, `_hops` and `_rows`. Those lists start with the deltas that stay.
+    """
 
     def __init__(self, topology: Topology, overlay: Overlay, dests: NDArray[np.int64]) -> None:
         assert overlay.transit is not None
@@ -481,10 +495,12 @@ class _HubRoutes:
             entries.hop[hub == used], entries.row[hub == used] = self._entries_towards(used, states[hub == used])
         at_hub = self._core == hub[:, None]
         entries.hop[at_hub], entries.row[at_hub] = edge, NO_ROW
+        # An edge with one uplink keeps its own recovery routes at the brokers that have no row for its hub.
         if self._topology.recovery_rows is not None and uplinks.size == 1:
             own = self._entries_towards(edge, states)
             is_own = (entries.row == NO_ROW) & (~at_hub | (own.hop == edge))
             entries.hop[is_own & ~at_hub], entries.row[is_own] = own.hop[is_own & ~at_hub], own.row[is_own]
+        # A static route that names the edge itself precedes the routes for its hub.
         for broker, rows in own_rows.items():
             position = int(np.searchsorted(self._core, broker))
             own = self._own_entries(edge, hub, broker, rows)
@@ -512,11 +528,12 @@ class _HubRoutes:
         overlay, topology = self._overlay, self._topology
         own = _Entries(np.full(hub.size, NO_HOP, np.int32), np.full(hub.size, NO_ROW, np.int32))
         _, leaving = self._leaving.members(np.array([broker]))
-        for index in reversed(rows):
+        for index in reversed(rows):  # The first row is written last, so it wins.
             via = topology.table_rows[index].via
             links = overlay.arc_link[leaving[overlay.arc_head[leaving] == via]]
             is_unused_uplink = (hub != broker) & (via == edge and links.size > 0)
             applies = np.ones(hub.size, np.bool_)
+            # ``[:-1]`` selects the colours. In the base, which comes last, nothing has failed.
             if topology.protocol == "tables" and topology.heals:
                 applies[:-1] = ~(overlay.failed_link.any(axis=1) | overlay.failed_broker.any(axis=1))
             elif topology.protocol == "shortest-path" and topology.withdraws_rows:

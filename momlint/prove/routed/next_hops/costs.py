@@ -253,7 +253,8 @@ class Potentials:
         """
         improvable = [np.zeros(0, np.int64)]
         for group, cell, value in self._parts:
-            # Shortest base paths are a lower bound on the costs in every colour.
+            # Shortest base paths are a lower bound on the costs in every colour. A cell has no colour, so its column is
+            # the position of its destination in the block.
             is_bounded = self.is_shortest[self.overlay.keys.column_of(cell)]
             is_least = is_bounded & np.asarray(value <= self.base.reshape(-1)[cell], bool)
             suspects = np.flatnonzero(np.asarray(value < self.costs.infinite, bool) & ~is_least)

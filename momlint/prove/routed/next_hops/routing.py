@@ -8,6 +8,9 @@ therefore holds some destinations, and for each of those only some of the non-tr
 holds the entries of static routes, so each missing entry is the lowest next hop on a shortest path.
 
 Each call computes the entries that it lacks. Call `with_routes` first to share that work.
+
+An *entry* is the next hop of the broker `loc` towards `dest`. A *row* is the index of its configured route. The `rows`
+of `with_routes` and its helpers are different: they are the destinations that have a row in the arrays.
 """
 
 from __future__ import annotations
@@ -48,6 +51,7 @@ def walk(overlay: Overlay, colour: int, source: int, dest: int) -> MessagePath:
                 computed = shortest_hops(overlay, colour, dest)
             hop, row = int(computed[loc]), NO_ROW
         rows.append(row)
+        # An entry that names its own broker needs no link. It counts as a loop below.
         if hop != loc and (hop == NO_HOP or live_arc(overlay, colour, loc, hop) is None):
             return MessagePath(tuple(brokers), tuple(rows), "stopped", hop)
         brokers.append(hop)
@@ -78,7 +82,7 @@ def with_routes(
     `sources` holds one broker for each of `dests`, and limits the new entries to those that these pairs need. With
     `colours`, the new entries are valid only in those colours. Raises `InputTooLarge` if the entries cannot fit.
     """
-    if overlay.routed is None:
+    if overlay.routed is None:  # The overlay is complete.
         return overlay
     assert overlay.attached is not None
     dests = np.arange(overlay.n) if dests is None else np.asarray(dests, np.int64)
@@ -111,6 +115,7 @@ def with_routes(
     overlay = replace(
         overlay, delta_key=np.concatenate(keys), delta_next=np.concatenate(hops), delta_row=np.concatenate(routes)
     )
+    # Each part is sorted already, so only a mix of several needs a sort.
     if sum(key.size > 0 for key in keys) > 1:
         overlay = overlay.with_deltas(np.argsort(overlay.delta_key, kind="stable"))
     if routed.all() and attached.all():
@@ -217,6 +222,7 @@ class Towards:
                 if paths.nearest[tail] == at:
                     paths.distance[tail], paths.nearest[tail] = None, NO_HOP
                     cut_off.append(tail)
+        # The search restarts from the neighbours whose distance still holds.
         border = {hop for at in cut_off for hop in costs.out[at] if paths.distance[hop] is not None}
         self._search(paths, costs, dest, border)
         return paths

@@ -3,12 +3,13 @@
 In the square a – b – d – c – a, `solve` sends a's messages for d to b. If the link b–d fails, `healed_deltas` returns
 only the entries that change, such as that of a for d, which becomes c.
 
-``whole`` is a distance in exact integer units, and ``loc`` is the broker that a path starts from. Here the core is all
-brokers but the stubs. No path crosses a stub, so only the core needs a search. The stubs are then attached by their own
-arcs.
+``whole`` is a distance in exact integer units, and ``loc`` is the broker that a path starts from. A *stub*, or *leaf*,
+is a broker without transit, and the *core* is all other brokers. No path crosses a stub, so only the core needs a
+search. The stubs are then attached by their own arcs.
 
 A *hop* leads from a broker to a neighbour, over one or more parallel arcs. `Keys` numbers an entry in two ways: its
-*cell* is ``dest * n + loc``, and its *key* in a colour is ``colour * n * n + cell``.
+*cell* is ``dest * n + loc``, and its *key* in a colour is ``colour * n * n + cell``. A *column* is a colour with a
+destination.
 """
 
 from __future__ import annotations
@@ -233,6 +234,8 @@ class _Network:
         colour_of_failure, failed_hop = failed_hops(colour_index, arc, self.hop_of_cheapest_arc)
         failure, cell = self.cells_by_hop.members(failed_hop)
         roots = np.sort(self.packing.in_colour(colour_of_failure[failure], cell))
+        # Divide the roots into batches of about `_ENTRIES` entries. A column stays whole, because its entries depend on
+        # each other.
         work = self.subtrees.size[self.packing.cell_of(roots)]
         starts = segment_starts(self.packing.column_of(roots))
         if self.leaves is not None:
@@ -280,6 +283,7 @@ class _Network:
         entry, arc = self.exits.of(loc, self.dests[dest])
         group, head, cost = group[entry], self.head[arc], self.cost[arc]
         cost[batch.dead[batch.first_arc[group] + arc]] = self.before.costs.infinite
+        # This is the cell of the arc's head for the same destination.
         onward = (cell - loc)[entry] + head
         return _Candidates(entry, head, cost, batch.core.find(group, onward), self.before.whole.ravel()[onward])
 
@@ -301,6 +305,7 @@ class _Network:
         """Lower the distances of the core in place, until no working arc between its entries gives a shorter path."""
         core = batch.core
         loc = self.packing.loc_of(core.cell)
+        # `head` and `tail` are positions in `core`, not brokers. A tail that is not affected has -1.
         head, arc = self.arcs_into.members(loc)
         group = core.group[head]
         tail = core.find(group, (core.cell - loc)[head] + self.before.tail[arc])
@@ -492,7 +497,7 @@ def _distances_rustworkx(
     weights = costs.whole.astype(np.float64).tolist()
     reverse.add_edges_from(list(zip(head.tolist(), tail.tolist(), weights, strict=True)))
     by_dest = np.full((dests.size, n), costs.infinite, np.int64)
-    if costs.whole.size and costs.whole.max() == 1:
+    if costs.whole.size and costs.whole.max() == 1:  # Each arc costs 1, so a distance is a hop count.
         hops = rustworkx.digraph_distance_matrix(reverse, null_value=-1.0)[dests]
         np.copyto(by_dest, hops, where=hops >= 0, casting="unsafe")
     else:

@@ -10,6 +10,13 @@ failures, and colours are numbered without gaps. ``failures.planned`` records wh
 compares the topology with that record.
 
 `ColourMap` chooses the colour for a set of failed links, as brokers do in the recovery protocol.
+
+A *colour* is a failure scenario with a number. An *implied* failure is one that momlint checks although no colour
+declares it. These predicates tell the searches how messages travel, each stricter than the one before:
+
+    always_computes_paths         brokers compute shortest paths again after each failure
+    always_takes_shortest_paths   and no static route or choice of hubs leads a message off them
+    selects_failures              and budgets or failover need the tolerated failures
 """
 
 from __future__ import annotations
@@ -87,6 +94,7 @@ def implied_failures(
         return ImpliedFailures(intact, number)
     failures = []
     for chosen in tolerated(len(links), brokers, tolerate, groups):
+        # `tolerated` numbers the links by their position in `links`, which may be a subset.
         failure = FailedElements(tuple(links[link] for link in chosen.links), chosen.brokers)
         if not any(failure) or failure in declared:
             continue

@@ -5,6 +5,10 @@ Start with `uncondense`.
 A *wide* row applies in all colours except those that it lists, and a *narrow* row applies only in those that it lists.
 A *cell* is a broker with a destination, and an *entry* is a cell in one colour. A cell is *contested* if it has several
 wide rows, and *bare* if it has none.
+
+A *colour* is a failure scenario, and a *row* is a route. The table calls a wide row ``inverted``. The *base* holds one
+row for each cell, and a *delta* is an entry whose row differs from it. `home` is the colour that the base should hold,
+usually that of normal operation.
 """
 
 from __future__ import annotations
@@ -151,6 +155,8 @@ def _merged(n: int, colours: int, parts: list[_Part]) -> tuple[NDArray[np.int64]
     if len(parts) == 1:
         return parts[0].key, parts[0].hop, parts[0].row
     bounds = Keys(n).in_colour(np.arange(colours + 1), 0)
+    # Keys sort by colour and then by destination. `times[colour, part]` counts the deltas, and `first` is where they
+    # start in the result. Each part is released once it is copied.
     times = np.stack([np.diff(np.searchsorted(part.key, bounds)) for part in parts], axis=1)
     first = (np.cumsum(times) - times.ravel()).reshape(times.shape)
     size = int(times.sum())
@@ -163,7 +169,10 @@ def _merged(n: int, colours: int, parts: list[_Part]) -> tuple[NDArray[np.int64]
 
 
 class _Uncondense:
-    """Converts the recovery routes for `width` consecutive destinations, starting at `first`."""
+    """Converts the recovery routes for `width` consecutive destinations, starting at `first`.
+
+    Call `run` once. Its steps fill `base_row`, and append to the lists of deltas, conflicts and missing entries.
+    """
 
     def __init__(self, table: RecoveryTable, n: int, home: int, first: int, width: int) -> None:
         self.table, self.n, self.home = table, n, home
@@ -173,6 +182,7 @@ class _Uncondense:
         self.entry = Packing(table.colours)  # packs (cell, colour)
         self.cell = self.place.pack(table.broker, table.to - np.int32(first))
         self.lengths = np.diff(table.start)
+        #: Marks the rows that set any entry.
         self.effective = (table.broker != table.to) & (table.inverted | (self.lengths > 0))
         # Conflicts found so far: the winning route, the losing route, the first colour and the number of colours.
         self.clash_used: list[NDArray[np.int64]] = []
@@ -234,6 +244,7 @@ class _Uncondense:
         wide = self.wide_row[self.entry.first(entry)]
         overlaps = (wide != NO_ROW) & ~among(entry, self._excepted)
         owner = np.where(overlaps & (wide < winner), wide, winner)
+        # `run` maps each claim to the position of its entry in `entry`.
         run = np.cumsum(np.bincount(lead, minlength=claim.size)) - 1
         loses = row != owner[run]
         self._clash(owner[run][loses], row[loses], self.entry.second(claim[loses]))
@@ -272,6 +283,7 @@ class _Uncondense:
         bare = (self.wide_row == NO_ROW) & ~self.contested
         offsets = np.arange(self.width)
         bare[self.place.pack(offsets + self.first, offsets)] = False  # a broker needs no row for itself
+        # A cell that lacks a route in most colours keeps no route as its base, and lists its covered colours instead.
         mostly_bare = bare & (2 * (colours - covered) > colours)
         at = np.flatnonzero(mostly_bare)
         inside = mostly_bare[cell]

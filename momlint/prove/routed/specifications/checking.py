@@ -13,6 +13,10 @@ failover, over an uplink or after another tie. `tolerated` checks it in the tole
 the formulas about failover.
 
 `src` and `dest` stay the homes of the clients. Compared with `loc`, they stand for the brokers that serve them.
+
+A *home* is the broker that clients use before any failover. A *colour* is a failure scenario, and an integer named
+``colours`` is a set of them, with one bit for each. To *fold* a formula is to substitute known values into its atoms,
+and to simplify it. The topic -1 stands for any topic.
 """
 
 from __future__ import annotations
@@ -112,14 +116,18 @@ def refute_alternatives(search: WalkSearch, names: SpecVocabulary, formula: Form
 
 
 class _Alternatives:
+    """Searches the paths that the overlay lacks. It checks one route for each group that the formula treats alike."""
+
     def __init__(self, search: WalkSearch, names: SpecVocabulary, formula: Formula) -> None:
         self._search, self._names, self._formula = search, names, formula
         self._down = search.model.overlay.failed_broker
+        #: The sets of brokers that the formula names. Brokers in the same sets have the same `_trait`.
         self._named_sets = []
         for atom in atoms(formula):
             if isinstance(atom, VariableIn) and atom.variable in ("src", "dest", "loc"):
                 self._named_sets.append(atom.values)
         classes = colour_classes(formula, self._down)
+        #: The first colour of each class that the formula treats alike, and the set of all its colours.
         self._colour_classes = [(members[0], sum(1 << colour for colour in members)) for members in classes]
         self._may_tie = search.model.computes_routes and self._tells_paths_apart()
 
@@ -194,6 +202,7 @@ def demands_of(
     brokers = tuple(range(len(names.brokers)))
     first_topics: dict[tuple[tuple[int, ...], tuple[int, ...]], int] = {}
     for topic in topics:
+        # ``[1:]`` gives a topic's publishers and subscribers.
         first_topics.setdefault((brokers, brokers) if topic < 0 else names.topics[topic][1:], topic)
     for (publishers, subscribers), topic in first_topics.items():
         yield topic, _open(formula, "src", publishers), _open(formula, "dest", subscribers)

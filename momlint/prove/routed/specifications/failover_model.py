@@ -5,7 +5,7 @@ target one step after its broker fails, and returns one step after it recovers. 
 properties.
 
 A state is the pair (previously failed broker, currently failed broker), and (b, n) can step to any (n, m). Its number
-is ``b * size + n``.
+is ``b * size + n``, where b and n are positions in `Takeover.failures`.
 
 For LTL, the brokers that the formula does not mention are merged. They are bisimilar, because any failure state can
 follow any other. The size therefore depends on the formula and not on the number of brokers.
@@ -84,6 +84,7 @@ class Takeover:
 
     def before(self, targets: Truth) -> Truth:
         """Return the states with a successor in `targets`."""
+        # The state (b, n) leads to every (n, m), so the answer depends only on n.
         by_failure = targets.reshape(self.size, self.size, -1).any(axis=1)
         return np.tile(by_failure, (self.size, 1)).reshape(targets.shape)
 

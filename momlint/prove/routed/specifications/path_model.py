@@ -7,6 +7,9 @@ passes with pointer doubling.
 The checker simplifies the formula for each destination and for each class of colours and sources that it cannot
 distinguish. Most specifications name their endpoints, which leaves one routing column. `path_states` merges the paths
 that a colour shares with normal operation, so that they are checked once.
+
+A *colour* is a failure scenario, and a *column* holds all next hops for one destination. To *fold* a formula is to
+substitute known values into its atoms, and to simplify it. The topic -1 stands for any topic.
 """
 
 from __future__ import annotations
@@ -176,6 +179,7 @@ class PathChecker:
     ) -> Iterator[InitialState]:
         """Yield the first failing initial state of each class of colours and sources that has one."""
         may_start = self._sources(topics)
+        # `refute_alternatives` checks the messages from and to a client of a hub, unless they stay at one broker.
         may_start &= ~(self.is_client | self.is_client[dest]) | (np.arange(self.n) == dest)
         if not may_start.any():
             return
@@ -218,6 +222,7 @@ class PathChecker:
         """
         n, evaluator = self.n, _Evaluator(states)
         sources = [atom.values for atom in atoms(formula) if isinstance(atom, VariableIn) and atom.variable == "src"]
+        # A formula that compares `src` with `loc` differs for each source, so each is a class of its own.
         related = any(isinstance(atom, Same) for atom in atoms(formula))
         classes = np.arange(n)[:, None] if related else self._source_classes(tuple(sources))
         for members in classes:
@@ -245,6 +250,7 @@ class PathChecker:
     ) -> Iterator[tuple[int, int]]:
         """Yield the first checked colour and broker whose state is marked, unless it is exempt or has moved."""
         n = self.n
+        # A broker has its normal state in each colour, unless that colour gives it a state of its own.
         by_colour = is_checked[:, None] & is_marked[:n]
         by_colour[states.colour, states.loc[n:]] = is_marked[n:]
         by_colour &= ~self.publishers_move
@@ -412,6 +418,7 @@ def _batch(moves: Moves, dests: NDArray[np.int64]) -> Iterator[PathStates]:
     base = moves.base[dests]
     # A group is a row of `base` with a colour.
     groups = Packing(moves.colours)
+    # Find the changed next hops of each group. The brokers upstream of one get states of their own.
     firsts = keys.pack(np.arange(moves.colours)[:, None], dests, 0)
     starts, ends = (np.searchsorted(moves.key, firsts + loc).T.ravel() for loc in (0, n))
     group, change = runs(starts, ends - starts)
@@ -424,6 +431,8 @@ def _batch(moves: Moves, dests: NDArray[np.int64]) -> Iterator[PathStates]:
     hop[states.marks] = moves.next[change]
     onward = states.find(states.group, keys.cell(row, hop))
     bounds = np.searchsorted(row, np.arange(dests.size + 1))
+    # A hop leads to the normal state of that broker, unless the group has its own. Those are numbered from n for each
+    # destination.
     successor, colour = np.where(onward < 0, hop, n + onward - bounds[row]), groups.second(states.group)
     for index, normal in enumerate(base):
         part = slice(bounds[index], bounds[index + 1])

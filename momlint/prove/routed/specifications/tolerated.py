@@ -5,6 +5,16 @@ its paths and the brokers whose state the formula reads cannot change the formul
 end has no working broker, or if ``unprotected`` lets the failure cut its route.
 
 `with_planned_exemptions` skips the same messages in a planned colour as in its tolerated failure.
+
+`ToleratedSearch` narrows the work in three steps:
+
+1. `_alike_ends` groups the brokers that the formula cannot tell apart. Of any *twins*, which differ only in name, it
+   keeps two.
+2. `_open_routes` skips the routes between two groups if the formula needs only a path, and no failure cuts one.
+3. `_of_route` follows each remaining route in the failures that can change it, smallest first.
+
+A *colour* is a declared failure scenario, and a *planned* one was added by ``momlint plan``. To *fold* a formula is to
+substitute known values into its atoms, and to simplify it.
 """
 
 from __future__ import annotations
@@ -62,6 +72,7 @@ class ToleratedSearch:
         self._elements = Elements.of(topology)
         self._names = replace(names, colours=())
         self._formula = formula
+        #: The brokers whose state the formula reads.
         self._watched = frozenset(atom.broker for atom in atoms(formula) if isinstance(atom, BrokerUp))
         self._named_sets = [frozenset({broker}) for broker in self._watched]
         for atom in atoms(formula):
@@ -107,6 +118,7 @@ class ToleratedSearch:
             return
         if len(sources) * len(dests) >= CUT_SEARCH_FROM and self._needs_only_a_path(formula, sources, dests):
             cut_routes = self._cut_routes(self._servers(sources, "publishers"), self._servers(dests, "subscribers"))
+            # No tolerated failure cuts a route, so only those within one broker remain.
             if cut_routes == []:
                 yield from ((broker, broker) for broker in sorted(set(sources).intersection(dests)))
                 return
@@ -155,6 +167,8 @@ class ToleratedSearch:
 
     def _of_route(self, formula: Formula, route: _Route) -> Iterator[ToleratedViolation]:
         """Yield the violation of a route in the smallest failure that has one."""
+        # The links and brokers on which the result of each failure depends. `by_size` reads them after it has yielded
+        # that failure, and fails each of them next.
         needs: dict[Failure, Failure] = {}
         for failure in self._failures.by_size(needs.__getitem__):
             if failure in needs:

@@ -1,4 +1,8 @@
-"""Evaluate a formula on one path of a message, and cut that path to a counterexample."""
+"""Evaluate a formula on one path of a message, and cut that path to a counterexample.
+
+Formulas speak of endless paths, so each path is a *lasso*: some brokers, and a loop back to one of them. The path
+a → b → c → b loops back to position 1. A message that arrives or is dropped loops at its last broker.
+"""
 
 from __future__ import annotations
 
@@ -76,7 +80,7 @@ def trace_of(names: SpecVocabulary, message: TracedMessage, colour: int, lasso: 
 class Lasso:
     """An evaluator of formulas on one path that loops back to position `loop`.
 
-    It is independent of the arrays in `ctl`, so building a trace also cross-checks the verdict.
+    It is independent of the arrays in `path_model`, so building a trace also cross-checks the verdict.
     """
 
     def __init__(self, walk: Sequence[int], loop: int) -> None:
@@ -229,7 +233,7 @@ class PathValues:
 
     def holds(self, path: Sequence[int]) -> bool:
         """Return whether the formula holds on a path."""
-        return self.of_parts(path)[-1]
+        return self.of_parts(path)[-1]  # The last subformula is the whole.
 
     def holds_on_all(self, brokers: Iterable[int]) -> bool:
         """Return whether some brokers share one label, and the formula holds on every path among them."""

@@ -10,6 +10,10 @@ A route without any working path is no fault here. Other rules report or exempt 
 `UplinkRoutes` follows single routes, for the answers and the inventory. `UplinkFaults` takes one colour after another.
 A route keeps its result from normal operation unless the colour stops one of its links, moves one of its ends, or has
 tables of its own.
+
+An *edge* is a broker without transit, and its *hubs* are its transit neighbours. An *attachment* is an edge with one of
+its uplinks, and a *crossing* is the part of a path between two hubs. A *scenario* is a declared colour or a tolerated
+failure. A *record* is the longest path so far under one limit of a budget.
 """
 
 from __future__ import annotations
@@ -112,8 +116,10 @@ class UplinkSearch:
     def _search_topic(self, index: int, topic: Topic, budgets: Sequence[Budget]) -> None:
         senders, receivers = self._sides(topic.publishers, "publishers"), self._sides(topic.subscribers, "subscribers")
         for (start, firsts), (end, lasts) in product(senders.items(), receivers.items()):
+            # Without a choice of uplinks, the overlay already holds the path.
             if not start.is_choice and not end.is_choice:
                 continue
+            # If the hubs provably stay joined, no tolerated failure loses a message, and only budgets need those.
             crossings = self._crossings(start, end, needs_failures=bool(budgets) or not self._results.joined_hubs)
             losses = chain(*(self._losses(crossings, firsts, lasts, by_tie=by_tie) for by_tie in (False, True)))
             if (example := next(losses, None)) is not None:
@@ -133,6 +139,7 @@ class UplinkSearch:
     def _crossings(self, start: _Side, end: _Side, *, needs_failures: bool) -> list[_Crossing]:
         """Return the distinct crossings in the scenarios in which messages travel between two sides."""
         direct = self._network.direct.get((start.linked_edge, end.linked_edge), ())
+        # Messages travel between these sides only after each direct link and each preferred broker has failed.
         needed = Failure(frozenset(arc.link for arc in direct), frozenset((*start.after, *end.after)))
         source, dest = start.target.hub, end.target.hub
         key = source, end.target, needed, needs_failures
@@ -145,6 +152,7 @@ class UplinkSearch:
                 links, brokers = scenario.failed
                 if needed.links <= links and needed.brokers <= brokers and brokers.isdisjoint((source, dest)):
                     choices = self._network.crossings(source, end.target, scenario)
+                    # The network returns one cached object for the scenarios that share a crossing.
                     if id(choices) not in crossings:
                         crossings[id(choices)] = _Crossing(choices)
                     crossings[id(choices)].scenarios.append(scenario)
@@ -176,6 +184,7 @@ class UplinkSearch:
             own = crossing.choices.own_path()
             loops = bool(own) and any(arc.tail == own[-1].head for arc in own)
             is_lost = loops if self._only_loops else crossing.first is None
+            # The pass without ties takes the lost own paths, and the pass with ties all other crossings.
             if is_lost == by_tie:
                 continue
             astray = lost_arcs(crossing.choices, only_loops=self._only_loops) if by_tie else own
@@ -185,6 +194,7 @@ class UplinkSearch:
                 failed = scenario.failed
                 ends = self._distinct(firsts, "publishers", failed), self._distinct(lasts, "subscribers", failed)
                 for first, last in product(*ends):
+                    # The loss counts only if some choice of uplinks still has a path.
                     others = self._network.ends(first.broker, last.broker, failed)
                     counts = any(self._only_loops or self._network.are_joined(*pair, failed) for pair in others)
                     if first.broker != last.broker and counts:
@@ -203,6 +213,8 @@ class UplinkSearch:
     ) -> None:
         """Update the records of a budget with the paths between two sides."""
         measure = budget.measure
+        # With the longest ends first, `at_ends` bounds what any two ends add to a crossing. A crossing that cannot beat
+        # a record even with those needs no look at single edges.
         firsts = sorted(firsts, key=lambda end: -self._model.start(measure, end.broker) - length_of(end.arcs, measure))
         lasts = sorted(lasts, key=lambda end: -length_of(end.arcs, measure))
         at_ends = self._network.length(UplinkPath(firsts[0], lasts[0], ()), measure)

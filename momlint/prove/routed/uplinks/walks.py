@@ -10,6 +10,12 @@ A link between two edges is no uplink. It is always open, and carries their mess
 lists the routes between the brokers that serve some clients, and `WalkSearch.walks` gives all their paths. Edges that
 use the same hub form one group if the caller cannot tell them apart, so a thousand edges at each of two hubs need four
 searches and not four million.
+
+- An *edge* is a broker without transit, and the *core* is all transit brokers. An *attachment* is an edge with one of
+  its uplinks, or a broker of the core by itself.
+- A *home* is the broker that clients use in normal operation. Their *server* is that broker, or its failover target.
+- A *colour* is a failure scenario. An integer named ``colours`` or ``part`` is a set of them, with one bit for each.
+- *Twins* are edges that differ only in name. A *trait* is what the caller can tell about a broker.
 """
 
 from __future__ import annotations
@@ -76,6 +82,8 @@ class UplinkNetwork:
         if not self.model.has_recovery:
             return edge in self.model.edge_rows
         uplinks = self.model.uplinks(edge, "subscribers")
+        # An edge with several uplinks always follows the tables for its hubs. With one, compare its entries with those
+        # of that hub, at each other broker of the core.
         if len(uplinks) > 1:
             return False
         hub, _ = uplinks[0]
@@ -101,10 +109,13 @@ class UplinkNetwork:
         if model.has_recovery:
             assert colour is not None
             failed = self.in_core(failed)
+            # The colours that change no table for this target share one result for each failure.
             key = source, target, Scenario(failed, colour if colour in towards.changing_colours else None)
             if key not in self._crossings:
                 self._crossings[key] = towards.by_recovery_tables(source, colour, failed)
             return self._crossings[key]
+        # A failure that spares the normal crossing leaves it unchanged. `UplinkSearch` relies on getting the same
+        # object, to group the scenarios.
         if any(failed) and not model.replaces_tables:
             normal = self.crossings(source, target, Scenario(NOTHING_FAILED))
             if failed.links.isdisjoint(normal.links) and failed.brokers.isdisjoint(normal.brokers):
@@ -201,6 +212,7 @@ class WalkSearch:
                     colours &= ~part
         if not colours:
             return
+        # The message stays at its source. If only the destination lacks an uplink, it stops at the first hub.
         if source == dest or first.attachment is None:
             yield colours, Choices(source, dest, {source: [], dest: []})
         elif last.attachment is None:
