@@ -194,6 +194,7 @@ def unlocated_relays(topology: Topology, find_relays: FindRelays) -> Iterator[Dr
 
 
 def _loses(tolerate: Tolerate | None, key: str) -> bool:
+    """Return whether a ``tolerate`` covers the loss of a ``zone`` or of a ``site``. ``case.sites`` counts both."""
     return tolerate is not None and any(case.sites.most and case.sites.noun == key for case in tolerate.cases)
 
 
@@ -221,6 +222,7 @@ def _standbys(topology: Topology, topics: Sequence[Topic], brokers: Collection[i
 def _unlocated_drafts(
     topology: Topology, key: str, needed: Iterable[tuple[int, str]], required: Place | None
 ) -> Iterator[Draft]:
+    """Yield MOM511 for each written broker. `needed` pairs each broker with an entry that depends on it."""
     names_at: dict[Place, dict[str, None]] = defaultdict(dict)
     topics_at: dict[Place, dict[str, None]] = defaultdict(dict)
     for number, topic in sorted(needed, key=lambda pair: pair[0]):
@@ -300,10 +302,13 @@ def lost_client_findings(topology: Topology, routes: Iterable[RouteEnds]) -> Ite
 
 
 class _LostClientWording:
+    """Words MOM409 for the clients that lose their whole cluster or their zone."""
+
     def __init__(self, topology: Topology, clients: ClientLosses) -> None:
         self._topology, self._clients, self._losses = topology, clients, BrokerLosses(topology)
 
     def finding(self, down: Sequence[int], role: Role, loss: Colour | Loss) -> Draft:
+        """Return the finding for the clients of ``down[0]``. The rest of `down` are its targets, which fail with it."""
         topology = self._topology
         broker = topology.brokers[down[0]]
         colour = None

@@ -2,6 +2,10 @@
 
 Nothing here checks anything. The records repeat what the file requires, within the properties that an analyser has
 checked. The verdict shows them only if those properties hold.
+
+A *written entry* is one key of ``topics`` in the file. Its *matches* are the topics that it expands to: ``"sales/{n}"``
+with a ``for_each`` of 200 shops has 200. A *level* has the entries with the same ``tolerate``, ``durable``,
+``max_outage`` and limit on the size of a message. The verdict describes each level once.
 """
 
 from __future__ import annotations
@@ -229,6 +233,7 @@ class _Collector:
 
     @cached_property
     def _has_more_to_say(self) -> bool:
+        """Return whether even a plain entry may need the clauses about failover, stores or content filters."""
         topology = self._topology
         return bool(topology.takeover or topology.entry_stores or self._loaded.content is not None)
 
@@ -309,6 +314,7 @@ class _Collector:
         return moves
 
     def _scope(self, tolerate: Tolerate | None) -> Scope:
+        """Return the scenarios and the tolerated failures in which the entries with this ``tolerate`` hold."""
         topology = self._topology
         is_routed = topology.protocol != "relay"
         colours = [colour for colour in topology.colours if not colour.incomplete]
@@ -328,6 +334,7 @@ class _Collector:
         return Scope(has_normal_operation, tuple(scenarios), losses)
 
     def _outlasts(self, tolerate: Tolerate | None, max_outage: str | None) -> str:
+        """Describe the outages and restarts that the messages of a ``durable`` entry survive."""
         length = f" for up to {max_outage}" if max_outage else ""
         of_subscriber = f"the outage of a subscriber{length}" if max_outage else ""
         has_restarts = tolerate is not None and tolerate.restarts
@@ -347,6 +354,7 @@ class _Collector:
         return "by one path"
 
     def _stopped_ends(self) -> tuple[str, ...]:
+        """Name the ends of exempt routes that a tolerated failure stops together with all their failover targets."""
         routes = self._proof.exemptions
         ends: set[str] = set()
         for route in routes:
@@ -378,6 +386,7 @@ class _Collector:
         return ends
 
     def _unprotected(self) -> UnprotectedEnds | None:
+        """Return the unprotected brokers and clusters, with the entries that depend on them, or None without any."""
         topology = self._topology
         entries = topology.tolerate.unprotected_entries.values() if topology.tolerate else ()
         brokers = {broker for selected in entries for broker in selected}
@@ -399,7 +408,7 @@ class _Collector:
         return UnprotectedEnds(names, tuple(receives), tuple(sends), example, holders, stored)
 
     def _unprotected_streams(self, unprotected: Set[int]) -> tuple[tuple[str, ...], tuple[str, ...]]:
-        """Return the unprotected brokers whose origins serve routes between others, and the keys of those."""
+        """Return the unprotected brokers whose streams serve routes between others, and the keys of those."""
         topology = self._topology
         numbers = {topology.brokers[broker].id: broker for broker in unprotected}
         holders: set[int] = set()
@@ -452,6 +461,7 @@ class _Collector:
         return f"the loss of {joined(failed)}"
 
     def _lost_holders(self) -> tuple[str, ...]:
+        """Name the brokers that may hold waiting messages and that a covered failure stops, for ``lost-broker``."""
         if Limit("lost-broker") not in self._proof.limits:
             return ()
         holders = {link.tail for link in self._topology.links}

@@ -6,6 +6,9 @@ A *label* is such a name. A selector, in the topology or in a custom rule, *want
 `CountedLabels` reports a label that is typed in two ways, or that is only a placeholder (MOM113), whether or not a
 selector wants it. The zones ``eu-a`` and ``EU-A`` would fail apart, so a proof would count three zones where two exist.
 A label matters only if it is *counted*: a failure takes all its brokers, or it decides where replicas lie.
+
+A *slip* is a probable typing error, such as ``persnal`` for ``personal``. The *holders* of a label are the brokers or
+topics that have it.
 """
 
 from __future__ import annotations
@@ -116,7 +119,7 @@ def _slips(holders: _Holders, wanted: Collection[str], confirmed: Collection[str
 
 
 def _is_missed_cell(loaded: LoadedTopology, holder: _Holder, label: str, meant: str) -> bool:
-    """Return whether the label is in a row, and differs only in case, spaces or zeros. `row_misses` judges those."""
+    """Return whether the label is in a row, and differs only in case, spaces or zeros. `cell_typos` judges those."""
     row = loaded.origins.broker_rows.declared.get(holder.name)
     return row is not None and row.entry.has_rows and not loose_forms(label).isdisjoint(loose_forms(meant))
 
@@ -304,6 +307,8 @@ def spellings_of_one_label(labels: Iterable[str]) -> Iterator[list[str]]:
     ``eu-west-1``, ``EU West 01`` and ``euwest1`` are one label. ``1-11`` and ``11-1`` are two, because each has a
     separator that the other lacks.
     """
+    # Group the labels by their letters and digits, each with the offsets at which its parts end. `eu-west-1` has
+    # {2, 6, 7}, and `euwest1` has {6, 7}. A label joins the most divided one that has all its offsets.
     by_letters: dict[str, dict[str, set[int]]] = defaultdict(dict)
     for label in labels:
         parts = [number or word for number, word in _NUMBER_OR_WORD.findall(visible(label).casefold())]

@@ -8,6 +8,9 @@ even if no link leads to the lobby.
 meets a premise if the specification still holds with FALSE as its conclusion. The analysers decide that like any other
 specification. In the path model, the test applies only to missing brackets, because another premise may describe a path
 that the network should never have. `find_impossible_premises` tests those without the links.
+
+The *path model*, ``overlay`` in the code, describes one message on its way. Its variables are the publisher ``src``,
+the subscriber ``dest``, the current broker ``loc``, the ``topic`` and the ``colour``.
 """
 
 from __future__ import annotations
@@ -107,7 +110,10 @@ def unmet_premise(spec: Spec, holds: Callable[[Spec], bool], *, is_about_failove
 
 
 def _premise(formula: Formula) -> Formula:
-    """Return the condition without which a formula requires nothing."""
+    """Return the condition without which a formula requires nothing.
+
+    For ``G (a -> b)``, that is ``F (a & TRUE)``. A formula without an implication always requires something.
+    """
     match formula:
         case BooleanOperation("->", left, right):
             return BooleanOperation("&", left, _premise(right))
@@ -150,13 +156,18 @@ class _Outage(NamedTuple):
 
 
 class _PremiseSearch:
-    """Looks for a scenario and a message that may meet a premise. With `has_topics`, only declared topics count."""
+    """Looks for a scenario and a message that may meet a premise. With `has_topics`, only declared topics count.
+
+    It fixes the scenario, the topic, the publisher and the subscriber in turn, and simplifies the premise after each.
+    `_values` then evaluates the rest as if the message could go anywhere. So False is certain, but True is not.
+    """
 
     def __init__(self, topology: Topology, premise: Formula, *, has_topics: bool) -> None:
         self._topology = topology
         self._premise = premise
         self._has_topics = has_topics
         self._brokers = [number for number, broker in enumerate(topology.brokers) if broker.part_of is None]
+        #: The sets of brokers with which the premise compares each variable.
         self._named = {variable: _sets(premise, variable) for variable in ("src", "dest", "loc")}
         self._locations = self._unlike(self._brokers, "loc")
 
@@ -173,6 +184,7 @@ class _PremiseSearch:
     def is_met_when_tolerated(self) -> bool:
         """Like `is_met`, for the tolerated failures. A message is exempt if its clients have no working broker."""
         watched = sorted({atom.broker for atom in atoms(self._premise) if isinstance(atom, BrokerUp)})
+        # There are too many combinations to try, and True reports nothing.
         if len(watched) > _MAX_WATCHED:
             return True
         for states in product((False, True), repeat=len(watched)):
@@ -255,6 +267,7 @@ class _PremiseSearch:
         return remaining
 
     def _likeness(self, broker: int, variable: str) -> tuple[bool, ...]:
+        """Return which sets of a variable have a broker. The premise cannot tell brokers with one result apart."""
         return tuple(broker in values for values in self._named[variable])
 
     def _unlike(self, brokers: Iterable[int], variable: str) -> list[int]:

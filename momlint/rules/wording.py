@@ -41,6 +41,7 @@ def merged_findings(topology: Topology, by_level: Sequence[tuple[ServiceLevel, S
     merged: list[Draft] = []
     position_of: dict[tuple[object, ...], int] = {}
     for level, drafts in by_level:
+        # Compare only with the earlier levels, so that two findings of one level stay apart.
         earlier = dict(position_of)
         for found in drafts:
             if _is_empty_colour(found) and empty_levels[found.place] < with_routes:
@@ -61,6 +62,7 @@ def _has_routes(topology: Topology, level: ServiceLevel) -> bool:
 
 
 def _is_empty_colour(draft: Draft) -> bool:
+    """Return whether a finding says that a colour exempts every route of its level (MOM503)."""
     return reason_of(draft.message) == "empty-scenario"
 
 

@@ -9,6 +9,8 @@ Each of these functions gives the work `seconds`, and pauses any enclosing limit
     `ask`       returns one value           an `Unanswered` in place of that value
     `collect`   yields conclusions          those that were yielded, and an `Unanswered`
     `hints`     yields likely mistakes      those that were yielded
+
+The ``subject`` of a query names it in the finding that reports a missing answer.
 """
 
 from __future__ import annotations
@@ -99,7 +101,11 @@ class BridgedContext:
 
     @cached_property
     def outcomes(self) -> Outcomes:
-        """Return the searches of the topology, which run on demand. They count their own queries and time limits."""
+        """Return the searches of the topology, which run on demand. They count their own queries and time limits.
+
+        Their ``finished`` is true once the messages of every origin were followed. ``whole`` also needs that no loop
+        has cut a search short.
+        """
         from momlint.model.bridged.limits import RequirementLimits
         from momlint.model.bridged.network import net_of
         from momlint.prove.bridged.loops.search import Outcomes
@@ -188,6 +194,7 @@ def ask(subject: str, query: Callable[[], T], seconds: float) -> T | NoAnswer:
     """Return the result of a query about `subject`, or why it has none."""
     announce_step(subject)
     try:
+        # `limited` returns None after a timeout, so the list protects a result that is None itself.
         results = limited(seconds, lambda: [query()])
     except TooLarge:
         return Unanswered(subject, phrase("search-too-large"))

@@ -11,6 +11,10 @@ A ``stays-within`` rule selects topics and brokers, such as the topics with the 
 site ``eu``. Any other broker is *outside*. It violates the rule if it has a subscriber of a selected entry, or if any
 message on such a topic is published there or arrives there. It does not matter whether it forwards the message or
 subscribes to it.
+
+In this module, a ``policy`` is a custom rule, and a *state* is normal operation or one failure. A *source* is a
+`Requirement` without subscribers, which only says who publishes which topics. Its *label* is the name that findings
+show.
 """
 
 from __future__ import annotations
@@ -89,6 +93,8 @@ def hops_within(policy: CustomRule, outcomes: Outcomes) -> Iterator[Draft]:
     routes = [_with_limit(route, policy.at_most) for route in _routes(policy, outcomes, entries)]
     if policy.between_sites:
         routes = list(_between_sites(outcomes.net, routes))
+    # Each round reports the first state with too long a route. It then drops the routes with a finding, so that the
+    # next round can find a state that breaks others.
     measured = _at_each_server(outcomes)
     for _ in range(MAX_ROUNDS):
         search = RuleSearch(measured, routes)
@@ -268,6 +274,12 @@ class _Client(NamedTuple):
 
 
 class _Confinement:
+    """Checks one ``stays-within`` rule. Call `drafts` only once, because it removes the brokers that it reports.
+
+    Each broker outside gets at most one finding: for a client, or else for a copy or a takeover in some state, or else
+    for a copy after a link moves to its standby. Each new search forbids only the brokers that have no finding yet.
+    """
+
     def __init__(self, policy: CustomRule, outcomes: Outcomes) -> None:
         self._policy, self._outcomes, self._net = policy, outcomes, outcomes.net
         self._entries = {topic.name: topic for topic in selected_entries(policy, outcomes.net)}
@@ -289,7 +301,7 @@ class _Confinement:
                 self._clients[broker].append(_Client(name, topic.subscriber_place(broker), "is subscribed to"))
 
     def drafts(self) -> Iterator[Draft]:
-        sources = [*self._sources()]
+        sources = [*self._sources()]  # This also completes `_clients`.
         search = self._search(sources)
         if self._clients:
             yield from self._client_drafts(search)
@@ -323,6 +335,7 @@ class _Confinement:
                 yield from (part.without(outside) for part in selected)
 
     def _search(self, sources: list[Requirement]) -> RuleSearch:
+        """Return a search in which each source must never reach the brokers that are still in `_outside`."""
         never = ForbiddenBrokers(dict.fromkeys(sorted(self._outside), 0))
         forbidding = (source._replace(topic=replace(source.topic, never=never), never=never) for source in sources)
         return RuleSearch(self._outcomes, forbidding if never else ())
@@ -383,7 +396,7 @@ class _Confinement:
     def _affected(search: RuleSearch, verdict: DeliveryVerdict, brokers: Container[int]) -> dict[int, Affected]:
         """Return the entries and the number of publishers whose messages reach each of some brokers."""
         labels: dict[int, dict[str, None]] = defaultdict(dict)
-        origins: dict[int, int] = defaultdict(int)
+        origins: dict[int, int] = defaultdict(int)  # The bit set of the publishers that reach each broker.
         routes: dict[int, list[RoutePart]] = defaultdict(list)
         for (key, broker), publishers in verdict.leaked.items():
             if isinstance(broker, int) and broker in brokers:
@@ -559,6 +572,7 @@ class Overlaps:
     def __init__(self, net: BridgedNetwork, entries: Sequence[Topic]) -> None:
         self._net, self._sets = net, TopicSets(net.language)
         self._entries = [Requirement(entry, (), (), ()) for entry in entries]
+        #: An index of the entries for each prefix of a publishing broker, because that prefix is part of their topics.
         self._indexes: dict[Tokens, PrefixIndex] = {}
 
     def of(self, source: Requirement) -> Iterator[tuple[Topic, Requirement]]:
@@ -630,5 +644,6 @@ def in_scenario(drafts: Iterable[Draft], scenario: Scenario) -> Sequence[Draft]:
 
 
 def _with_key(requirement: Requirement, number: int) -> Requirement:
+    """Give a requirement a unique key. A verdict holds its results by key, and several requirements share a label."""
     topic = replace(requirement.topic, name=f"{requirement.label} ({number})", stated_filter=requirement.topic.filter)
     return requirement._replace(topic=topic, declared_as=requirement.label)

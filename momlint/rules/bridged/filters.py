@@ -12,6 +12,9 @@
   that nothing expects.
 
 The ``entries`` of an arc are its compiled filters, and ``entry.given`` is the filter as written.
+
+In the functions below, ``number`` is the index of an arc, and ``position`` is the index of one of its filters. The
+first matching filter of an arc decides, so an earlier filter *shadows* a later one if it takes all its topics.
 """
 
 from __future__ import annotations
@@ -141,6 +144,8 @@ def dead_filters(
                     lines.add(locate(last.place))  # Permissions and mappings expand to entries at this place.
             if locate(entry.place) in lines:
                 continue
+            # A shadowed filter is dead whatever is published. Any other is reported only in the last branch, once each
+            # harmless reason for its lack of messages is ruled out.
             shadow = usage.shadows(number).get(position)
             if shadow is not None:
                 first = arc.entries[shadow]
@@ -251,7 +256,10 @@ def _used_in_reverse(net: BridgedNetwork, usage: FilterUsage, number: int) -> It
 
 
 def _fed_otherwise(net: BridgedNetwork) -> set[int]:
-    """Return the failover targets of links, the external publishers, and all brokers reachable from them."""
+    """Return the failover targets of links, the external publishers, and all brokers reachable from them.
+
+    These brokers may get messages that the search has not followed, so an unmatched filter there proves nothing.
+    """
     sources = [standby for link in net.topology.links for _, standbys in link.alternatives for standby in standbys]
     sources += [need.broker for need in net.published if net.topology.brokers[need.broker].external]
     return _reachable(net, sources)
@@ -374,6 +382,7 @@ def misdirected(outcomes: Outcomes, locate: Callable[[Place], object] = lambda p
             if not SYNTAXES[syntax].has_levels:
                 continue
             separator = SYNTAXES[syntax].separator
+            # The prefix `eu` turns `orders` into `euorders`.
             if written_filter.add and not written_filter.add.endswith(separator):
                 if written_filter.filter.startswith(written_filter.strip + separator):
                     continue  # The topic supplies the separator.
@@ -385,6 +394,7 @@ def misdirected(outcomes: Outcomes, locate: Callable[[Place], object] = lambda p
                 if sets.example(Constrained((whole(entry.pattern),), excluded)) is not None:
                     reported.add(entry.place)
                     yield _missing_separator(entry.place, written_filter.add, separator)
+            # A filter such as `#` that strips `old/` also matches topics without that prefix.
             elif entry.strip or (
                 entry.whole and written_filter.strip and not written_filter.filter.startswith(written_filter.strip)
             ):

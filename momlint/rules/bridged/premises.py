@@ -59,7 +59,7 @@ def check_premises(context: BridgedContext, deliveries: Deliveries, earlier: Con
 
 
 def _may_contradict_failures(cluster: Cluster) -> bool:
-    """Return whether a cluster has a fact that `failure_premises` judges."""
+    """Return whether a cluster has a fact that `contradicted_clusters` judges."""
     if cluster.coordinator_store or cluster.failover_vote or cluster.session_replicas:
         return True
     rules = cluster.placement

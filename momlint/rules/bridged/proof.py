@@ -10,6 +10,10 @@ The main question is which *properties* were checked. Take a file with one link,
 
 `forbidden_claims` and `survival_claims` summarise what the topology proves besides delivery. `declared_limits` lists
 what the proof does not cover, for ``Not covered``, as far as that follows from the topology's keys.
+
+A *claim* is a counted statement of the verdict, such as "2 durable routes survive the outage of any one link". A
+`Limit` is something that the proof does not cover, and not a limit on time. The argument ``followed`` has the searches
+if their queries count, and is None otherwise.
 """
 
 from __future__ import annotations
@@ -82,6 +86,7 @@ def outcome_of(context: BridgedContext, results: Results) -> Outcome:
     topology, conclusions = context.topology, results.conclusions
     if results.searches is not None:
         conclusions += left_open(results.searches)
+    # Several service levels can leave the same query unanswered. It gets one finding.
     repeated = Counter(repeat.query for repeat in conclusions.of(Repeated))
     unanswered = [*(Counter(conclusions.of(Unanswered)) - repeated).elements()]
     summary = Summary(

@@ -13,6 +13,8 @@
 A specification is first decided in normal operation and in each colour. If it holds there, three further searches look
 for a warning: with a stopped store, in a tolerated failure, and for a premise that is never met. The first two get a
 share of the time limit. Beyond it, the verdict lists them as not covered.
+
+The argument ``first`` is always the model in which each link uses its first address.
 """
 
 from __future__ import annotations
@@ -109,7 +111,11 @@ def _decide(context: BridgedContext, first: PathModel, number: int) -> Iterator[
 
 
 def _warnings(context: BridgedContext, first: PathModel, spec: Spec) -> Iterator[Conclusion]:
-    """Check a specification that holds in each colour for a violation in a failure, and for an unmet premise."""
+    """Check a specification that holds in each colour for a violation in a failure, and for an unmet premise.
+
+    Only one kind of finding is yielded. In order of priority, that is an error with a stopped store, a violation in a
+    tolerated failure, a warning with a stopped store, or an unmet premise.
+    """
     stopped = yield from set_aside(Draft, _with_stopped_stores(context, first, spec))
     if any(not draft.warned for draft in stopped):
         yield from stopped
@@ -153,6 +159,7 @@ def _stopped_store_findings(search: StoppedStoreSearch, first: PathModel, spec: 
 
     draft, held = violation_finding(found.model, spec, found.violation), found.stop.held
     cluster = first.net.topology.clusters[held.cluster]
+    # Build the finding that a route through this store would get, only to take its help and its place.
     of_route = (DesignFindings if cluster.is_designed else StoreFindings)(first.net, Ledger())
     of_route.require(held, found.outages)
     of_route.add(found.stop, [Topic("", spec.place, (), ())])
@@ -236,6 +243,8 @@ def violation_finding(model: PathModel, spec: Spec, violation: SpecViolation) ->
     if scenario.colour:
         constant_variables["colour"] = scenario.colour.name
     trace = SpecTrace(tuple({**constant_variables, "loc": names[broker]} for broker in walk), loop)
+    # `loop` is the position at which the path begins to repeat. Show the return to it, unless the copy only stays at
+    # its last broker.
     closing = [walk[loop]] if loop is not None and loop < len(walk) - 1 else []
     where = phrase("in-spec-colour", colour=scenario.colour.name) if scenario.colour and scenario.failed else ""
     # `momlint.deployments.incomplete` reads the reason, to decide which unread input could undo the violation.

@@ -1,6 +1,9 @@
 """Reports a required client whose link loses messages, and lists what a proof assumes about the others.
 
 The proof assumes each condition of a client's link that the input does not show.
+
+Here a *link* is the connection of a client to its broker, a `ClientHop`. A `ClientEnd` is that client in one role of
+one entry. Each string such as ``client-failover`` names a condition in `momlint.report.assumptions`.
 """
 
 from __future__ import annotations

@@ -306,6 +306,7 @@ class Speller:
             for literal in _LITERAL.findall(text):
                 for word in islice(WORD.finditer(literal), _MAX_WORDS):
                     self._runs[_skeleton(literal[: word.end()])].add(literal[: word.end()])
+        #: The known words, by each of their `_deletions`. This finds the similar words without comparing all pairs.
         self._by_deletion: dict[str, set[str]] = defaultdict(set)
         for known in self._words:
             for shorter in _deletions(known):
@@ -334,6 +335,7 @@ class Speller:
         return self._near[word]
 
     def _with_known_separators(self, key: str) -> Iterator[Respelling]:
+        """Yield the key with each run of words spelt as in a filter, and then with a leading separator changed."""
         separator = self._separator
         for literal in _LITERAL.finditer(key):
             words = [*islice(WORD.finditer(key, *literal.span()), _MAX_WORDS)]
@@ -378,6 +380,7 @@ def resembling(keys: Iterable[str], names: Collection[str]) -> dict[str, list[st
             similar = [
                 known for known in close if len(letters.difference(known.lower())) < 2 and _is_similar(word, known)
             ]
+            # A name may have the word with separators between its letters, or a similar word.
             patterns.append("|".join([r"[\W_]*".join(word), *similar]))
         # A name needs every word of the key, unless that is an expression with optional parts.
         if patterns and not set("|?[").isdisjoint(key):
@@ -398,7 +401,10 @@ def _replaced(key: str, meant: dict[str, str]) -> str:
 
 
 def _skeleton(text: str) -> tuple[str, ...]:
-    """Return a text without its separators and letter case. Its numbers follow, so that 1/23 differs from 12/3."""
+    """Return a text without its separators and letter case. Its numbers follow, so that 1/23 differs from 12/3.
+
+    ``Plant-1/alarm`` and ``plant1.alarm`` both give ``("plant1alarm", "1")``.
+    """
     return "".join(WORD.findall(text)).lower(), *_NUMBER.findall(text)
 
 

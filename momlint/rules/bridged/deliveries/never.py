@@ -7,11 +7,14 @@
 A forged ``cmd`` from ``dmz`` crosses both links. If ``pump`` requires ``cmd`` from ``control``, the first link must
 keep the topic. So the finding is at the last link of the path that no required route needs for the forbidden topics.
 
-`without_contradictions` reports the required routes that could only pass, or end at, a forbidden broker. For example,
+`without_contradictions` reports the required routes that could only pass through a forbidden broker. For example,
 ``hr/#`` has ``never: [dmz]``, ``cloud`` subscribes to ``#``, and the only path to ``cloud`` passes ``dmz``. No filter
 can meet both requirements, so the finding points to the ``never``.
 
 `stream_leaks` reports a forbidden subject that a deployed JetStream stream shows to a broker under another subject.
+
+A *leak* is a copy that reaches a forbidden broker, and a `Trip` has its path. A *ban* is an entry of ``topics`` that
+only forbids, and its *barrier* is the forbidden broker that a required route cannot avoid.
 """
 
 from __future__ import annotations
@@ -51,6 +54,7 @@ class LeakFindings:
 
     def __init__(self, verdict: DeliveryVerdict) -> None:
         self._verdict = verdict
+        #: The needed links by the `id` of each net, because a copy may have a net of its own (`Trip.net`).
         self._needs: dict[int, _NeededLinks] = {}
 
     def draft(self, trip: Trip) -> Draft:
@@ -239,6 +243,7 @@ class _NeededLinks:
         return self._arcs[key]
 
     def _arrivals_of(self, publisher: int, topic: Tokens) -> _Arrivals:
+        """Follow one topic breadth first. Each broker is entered once, and hop limits are ignored."""
         if (publisher, topic) in self._arrivals:
             return self._arrivals[publisher, topic]
         net = self._net
@@ -271,7 +276,7 @@ def without_contradictions(net: BridgedNetwork, lost: Sequence[Lost]) -> tuple[l
     sets, remaining, drafts = TopicSets(net.language), [], dict[Place, Draft]()
     publishers_of = [bit_set(ban.publishers) for ban in bans]
     for loss in lost:
-        publishers = loss.publishers
+        publishers = loss.publishers  # A bit set. It loses each publisher whose route a ban contradicts.
         for ban, banned in zip(bans, publishers_of, strict=True):
             for source in members_of(publishers & banned):
                 if not sets.matches(whole(Requirement(ban, (), (), ()).published(net, source)), loss.topic):

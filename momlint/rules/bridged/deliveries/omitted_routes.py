@@ -31,6 +31,8 @@ def in_scenario(draft: Draft, name: str) -> Draft:
 
 def with_omitted_routes(drafts: Sequence[Draft], faulty: Iterable[FaultyRoutes]) -> list[Draft]:
     """Add each omitted route to the last finding with its rule, and if possible with its topic and subscriber."""
+    # `shown` has the bit set of the publishers that the findings name for each route. `positions` has the index of the
+    # last finding with each likeness.
     shown: dict[Hashable, int] = defaultdict(int)
     positions: dict[tuple[str, ...], int] = {}
     for position, draft in enumerate(drafts):

@@ -2,6 +2,10 @@
 
 A `Lost` message becomes MOM803, after a `RepairSearch` has found its cause. A `Trip` is a copy that arrives but should
 not, or arrives too late: it becomes MOM819 for ``never``, MOM601 for ``max_latency_ms`` or MOM602 for ``max_hops``.
+
+A *source* or *broker* is the number of one broker. ``publishers``, ``others`` and ``nearly`` are bit sets of brokers in
+a `Lost` message. The *changes* of a lost message are the edits that would deliver it: None means that the search has
+found none, and an empty tuple means that the links deliver it already.
 """
 
 from __future__ import annotations
@@ -150,6 +154,8 @@ def causes(lost: Sequence[Lost], outcomes: Outcomes) -> tuple[list[UndeliveredMe
     search = RepairSearch(net, sets, skips_leaves=is_large)
     searches = AlikeCauses(search)
     for (source, topic), losses in islice(messages.items(), None if net.topology.is_expanded else MAX_CLASSES):
+        # A subscriber may accept a message under several names. One search covers them all, and the name that needs the
+        # fewest changes explains the loss.
         options = [_needs(net, sets, loss, source) for loss, _ in losses]
         changes = searches.run(source, topic, [need for needs in options for need in needs])
         is_cut_short = not search.is_exhaustive
@@ -162,6 +168,7 @@ def causes(lost: Sequence[Lost], outcomes: Outcomes) -> tuple[list[UndeliveredMe
                 refusal = refused_reader(net, entry, reader, entry.arrives_as or net.language.text(topic))
                 drafts.setdefault(loss.subscriber, stopped_client(refusal))
                 continue
+            # Without a client or a queue, nothing can refuse the message, so the two searches disagree.
             if need is not None and changes.get(need) == () and loss.subscriber.queue is None:
                 subject = f"`{net.language.text(topic)}` from `{net.names[source]}`"
                 broker_name = net.names[need.broker]
@@ -283,19 +290,23 @@ def _with_loss(draft: Draft, net: BridgedNetwork, loss: Lost) -> Draft:
 
 
 def _sample_messages(lost: Sequence[Lost]) -> dict[tuple[int, Tokens], list[tuple[Lost, int]]]:
-    """Choose the (publisher, topic) pairs to explain. Map each to its losses and the publishers that it stands for."""
+    """Choose the (publisher, topic) pairs to explain. Map each to its losses and the publishers that it stands for.
+
+    Those publishers are a bit set. The distinct losses share `MAX_CLASSES` pairs equally, and each gets at least one.
+    """
     listed = max(1, MAX_CLASSES // len({(loss.publishers, loss.topic) for loss in lost}))
     messages: dict[tuple[int, Tokens], list[tuple[Lost, int]]] = {}
     for loss in lost:
         sources = [*islice(members_of(loss.publishers), listed)]
         for source in sources:
-            # The last listed publisher stands for all those with a higher number.
+            # The last listed publisher stands for all those with a higher number. `-2 << source` has their bits.
             others = loss.publishers & (-2 << source) if source == sources[-1] else 0
             messages.setdefault((source, loss.topic), []).append((loss, others))
     return messages
 
 
 def _diverted(loss: Lost) -> UndeliveredMessage:
+    """Return the message for a loss that a run-time choice causes. Its first publisher stands for the others."""
     source, (broker, place, queue, _) = next(members_of(loss.publishers)), loss.subscriber
     need = Need(broker, None, loss.requirement.label, place, required=True, entry=loss.requirement.entry)
     others = loss.publishers ^ (1 << source)
@@ -325,6 +336,7 @@ def _needs(net: BridgedNetwork, sets: TopicSets, loss: Lost, source: int) -> lis
     if queue is not None:
         filters = queue_filters(net, queue)
         takes_name = next((not denies for pattern, denies in filters if sets.matches(whole(pattern), name)), False)
+        # The queue is at fault if the message already reaches its broker, or if the queue has no filter.
         if not takes_name and (loss.nearly >> source & 1 or not filters):
             return []
         if not takes_name and arriving is None:
@@ -344,6 +356,7 @@ def _misnamed(
     is_at_home = has_mirrors and source == broker
     if (changes is not None and not is_at_home) or topic.arrives_as is None:
         return None
+    # Search again for any name. If no change delivers the message even then, its name is not the cause.
     anything = Need(broker, None, topic.name, loss.subscriber.place)
     obstacles = search.run(source, loss.topic, [anything]).get(anything)
     if obstacles is None:
@@ -495,6 +508,7 @@ def forbidden_takeover(net: BridgedNetwork, requirement: Requirement, failed: in
 def _latency_draft(
     verdict: DeliveryVerdict, slow_routes: Counter[str], routes: Mapping[str, list[TopicRoutes]], trip: Trip
 ) -> Draft:
+    """Return MOM601 for a copy. `slow_routes` counts the slow routes by key, and `routes` lists them by label."""
     net, topic = trip.net or verdict.net, trip.requirement.topic
     arcs = [net.arcs[step.arc] for step in trip.path]
     time, on_links = path_time(net, trip.source, arcs), sum(exact_time(arc.latency_ms) for arc in arcs)

@@ -15,7 +15,7 @@
 One search decides the entries of ``topics``. It finds undelivered messages (MOM803), forbidden ones (MOM819) and
 exceeded budgets. Another compares the lists ``subscriptions`` and ``publications``. It finds the subscriptions that get
 nothing, the expected topics that are lost, and the unreceived publications. `check_doubts` then reports budgets that
-cannot fail (MOM603) and doubtful requirements (MOM839).
+depend on a missing latency (MOM603) and doubtful requirements (MOM839).
 """
 
 from __future__ import annotations
@@ -105,7 +105,7 @@ def check_deliveries(context: BridgedContext) -> Deliveries:
 
 
 def check_doubts(context: BridgedContext, deliveries: Deliveries) -> Conclusions:
-    """Measure the slowest route, and report the budgets that cannot fail and the requirements that may not hold."""
+    """Measure the slowest route, and report the missing latencies and the requirements that may not hold."""
     conclusions = Conclusions()
     if timed := [topic.name for topic in context.topology.topics if topic.has_latency_budget]:
         latencies = context.in_levels(_latencies, is_listed=deliveries.verdict is not None)
@@ -143,11 +143,14 @@ class RequirementSearch:
 
 @dataclass(frozen=True)
 class _Finished(StageValue):
+    """The last value of a search that no limit has ended."""
+
     verdict: DeliveryVerdict
 
 
 def search_requirements(context: BridgedContext) -> RequirementSearch:
     """Follow each required route in normal operation, under the time limit."""
+    # The search fills this verdict as it goes, so a time limit loses no violation.
     so_far = DeliveryVerdict(context.outcomes.net)
 
     def search() -> Iterator[Conclusion]:
@@ -204,7 +207,7 @@ def _stream_leaks(context: BridgedContext, earlier: Conclusions) -> Iterator[Con
 
 
 def _latencies(level: LevelSearch) -> Iterator[Conclusion]:
-    """Yield the slowest route of a service level, and its latency budgets that cannot fail."""
+    """Yield the slowest route of a service level, and its budgets that depend on a missing latency."""
     from momlint.rules.bridged.deliveries.requirements import summarise_latencies
 
     summary = summarise_latencies(level.outcomes.net, level.outcomes.listed.required)

@@ -5,6 +5,15 @@ their first change, and writes the findings. A topic may also reach its subscrib
 subscriber does not read, such as ``east.orders``. `renaming_help` and `unread_name` explain that.
 
 `unreceived_publications` reports the opposite: the entries of ``publications`` that reach no subscription (MOM201).
+
+A message's ``need`` is the subscription that it misses. Its ``source`` is one broker, or -1 if nobody publishes a
+matching topic, and ``others`` is a bit set of further sources. The *kind* of a cause is that of its first
+`DeliveryChange`, such as ``filter``, or one of these:
+
+- ``choice``: a choice at run time diverts the message.
+- ``no links``: no path leads to the subscriber.
+- ``unexplained``: a path exists, but the search for the changes has reached its limit.
+- ``nobody``: no declared publisher serves the subscription.
 """
 
 from __future__ import annotations
@@ -313,6 +322,7 @@ def _describe(net: BridgedNetwork, kind: str, cause: _Cause, changes: Sequence[D
         case "visited":
             reason = phrase("already-visited", head=head)
             return reason, f"give `{head}` a unique name for loop detection{further}", "blocked by loop detection"
+    # The remaining kind is `backwards`.
     return (
         phrase("opposite-direction", head=head, tail=tail),
         f"also forward messages from `{tail}` to `{head}`{further}",
@@ -432,11 +442,13 @@ class BlockedTopics(NamedTuple):
         def matching(text: str) -> Constraint:
             return whole(language.filter(text))
 
+        # The blocked topics match `arriving` and the denying filter, if any, but no earlier filter.
         inside = [matching(arriving)]
         if self.cause < len(rules):
             inside.append(matching(rules[self.cause].filter))
         earlier = rules[: self.cause]
         outside = [matching(rule.filter) for rule in earlier]
+        # The first matching filter decides, so each accepted denial excludes its topics from the later filters.
         for rule in accepted:
             if rule.deny:
                 outside.append(matching(rule.filter))
@@ -480,7 +492,10 @@ def blocked_topics(net: BridgedNetwork, messages: Iterable[UndeliveredMessage]) 
 
 
 def _renamed(text: str, before: str, after: str) -> str:
-    """Give a filter the change of prefix that turns the topic `before` into `after`."""
+    """Give a filter the change of prefix that turns the topic `before` into `after`.
+
+    If ``plant/a`` has become ``eu/plant/a``, then ``plant/#`` becomes ``eu/plant/#``.
+    """
     while before and after and before[-1] == after[-1]:
         before = before[:-1]
         after = after[:-1]
@@ -516,9 +531,13 @@ def _has_siblings(net: BridgedNetwork, key: str) -> bool:
 
 
 def _common_filter(net: BridgedNetwork, messages: Sequence[UndeliveredMessage], published: str) -> str | None:
-    """Return a filter for the new names of the topics that match `published`, or None if there is no simple one."""
+    """Return a filter for the new names of the topics that match `published`, or None if there is no simple one.
+
+    In MQTT, if ``orders`` arrives as ``shop-1/orders`` and as ``shop-2/orders``, the filter is ``+/orders``.
+    """
     text = net.language.text
     names = {(text(message.topic), text(name_on_arrival(message.changes or ()))) for message in messages}
+    # A link has done more than add a prefix. Only one topic with one new name then has a simple filter.
     if not all(new.endswith(old) for old, new in names):
         new_names = {new for _, new in names}
         is_exact = {old for old, _ in names} == {published}
@@ -531,6 +550,8 @@ def _common_filter(net: BridgedNetwork, messages: Sequence[UndeliveredMessage], 
         return None
     separator, wildcard = syntax.separator, syntax.single
     prefixes = [new.removesuffix(old).split(separator) for old, new in names]
+    # A wildcard replaces one level, so the prefixes need the same number of levels, and the same text after their last
+    # separator.
     if len({(len(levels), levels[-1]) for levels in prefixes}) > 1:
         return None
     if prefixes[0][-1] and published.split(separator, maxsplit=1)[0] in syntax.wildcards:
@@ -579,7 +600,11 @@ def _is_reported(outcomes: Outcomes, need: Need, lost: Sequence[Lost]) -> bool:
 
 
 class _Listeners:
-    """Tests whether publications reach a subscription, from the coverage or else from the topic classes."""
+    """Tests whether publications reach a subscription, from the coverage or else from the topic classes.
+
+    A reduced search has a *coverage*. Its ``heard`` maps a published pattern to the bit set of the brokers from which
+    it reaches a subscription.
+    """
 
     def __init__(self, outcomes: Outcomes) -> None:
         self._outcomes = outcomes

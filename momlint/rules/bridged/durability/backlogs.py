@@ -14,6 +14,10 @@ survives. `conclude_overflows` then reads the sums.
     any other design           unknown                               the proof assumes enough room
 
 `subscriber_backlogs` decides which subscribers this covers. The verdict lists the others as not covered.
+
+A `Room` is the result for the queue of one link: what it needs, its limits, and whether the messages are ``kept``,
+``lost`` or ``unknown``. A backlog is *unrated* if some of its messages have no ``rate``. Its count is then only a lower
+bound.
 """
 
 from __future__ import annotations
@@ -254,6 +258,7 @@ def _findings(context: BridgedContext, limits: Sequence[SubscriberLimit]) -> lis
             by_setting[context.where(limit.place), limit.key, limit.is_of_offsets].append(limit)
     drafts = []
     for alike in [*by_setting.values()][: most_findings(context.outcomes.net, MAX_FINDINGS)]:
+        # The worst comes last: a limit that is certainly too low, and then the largest backlog.
         alike.sort(key=lambda limit: (limit.is_short, limit.backlog.messages, limit.backlog.needed(limit.key)))
         worst = alike[-1].backlog
         drafts.append(subscriber_draft(alike[::-1], _label(context, worst), names[worst.broker]))

@@ -1,6 +1,10 @@
 """Builds the findings about ``max_outage``: the queue, what it must hold, its largest senders and the setting.
 
 `OverflowFindings` covers the queues of links, and `SubscriberLimits` those of absent subscribers.
+
+A `Room` is the result for the queue of one link. Its ``need`` is the number of messages in the outage, and its
+``holder`` is the broker whose limits apply. A limit is *short* if it is certainly too low. It is *configured* if a
+broker's file sets it, and *stated* if the ``backlog`` of a link in a topology file does.
 """
 
 from __future__ import annotations
@@ -53,6 +57,7 @@ class Sender:
 
 def senders_of(queues: Queues, room: Room, origins: Origins) -> list[Sender]:
     """Return what fills the queue of a room: the largest load first, and the unknown ones last. Raises `TooLarge`."""
+    # One written entry gives two senders if only some of its matches have a rate.
     senders: dict[tuple[Place, bool], Sender] = {}
     for (entry, _), publishers, load in queues.shares_of(room):
         topic, written = entry.topic, origins.written(entry.topic.place)
@@ -162,6 +167,7 @@ class OverflowFindings:
         rules, broker = QUEUE_RULES.get(room.product or ""), self._net.names[room.holder]
         if room.max_bytes is not None and room.lacks_bytes and "max_messages" in keys:
             return advice_for_bytes(room.max_bytes, broker, room.need)
+        # The product's settings to change, the keys of `backlog` to state, and the links that state a shared limit.
         settings, values, others = [], [], []
         for key in keys:
             limit, setting = room.limit(key), rules.setting(key) if rules else None
@@ -230,6 +236,7 @@ class OverflowFindings:
     def _is_read_behind(self, room: Room, sender: Sender) -> bool:
         """Return False only if no subscriber behind a link can need a sender's messages, even after a failover."""
         topology, union = self._net.topology, self._union
+        # Collect the brokers behind the link breadth first, with every standby address, and whatever the filters are.
         behind, used = [room.arc.head], {room.arc.connection}
         behind += (arc.head for arc in union.arcs if arc.link == room.arc.link and arc.tail == room.arc.tail)
         seen = {room.arc.tail, *behind}
@@ -254,6 +261,7 @@ class OverflowFindings:
 
     @cached_property
     def _union(self) -> BridgedNetwork:
+        """Return the net with an arc to every broker that a link may pick, or fail over to."""
         return with_every_end(self._net, with_standbys=True)
 
     @cached_property

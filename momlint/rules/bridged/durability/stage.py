@@ -17,6 +17,9 @@ Four searches run in turn, each under its own time limit:
 2. `losses_in_outages` takes down each link of a route. With ``max_outage``, `backlogs` also adds up the backlogs.
 3. If messages loop, `flooded_entries` finds the routes that share a bounded queue with them.
 4. `losses_in_restarts` restarts the brokers that store the messages.
+
+Below, ``configured`` has what the brokers' files say about the durability of each link, by its id. A backlog is
+*stranded* if its link moves to a standby from which the messages do not reach their subscriber.
 """
 
 from __future__ import annotations
@@ -193,6 +196,7 @@ def losses_in_outages(
     for draft in missing_streams(net, durable):
         yield Violated("MOM820", [str(draft.data["topic"])])
         drafts.append(draft)
+    # What the check leaves out is listed only if it has no finding.
     if drafts or stranded:
         yield from (*drafts, *stranded)
     else:
@@ -263,6 +267,7 @@ def _with_lossy_settings(context: BridgedContext, drafts: list[Draft]) -> Iterat
     if not stores.may_exist():
         yield from drafts
         return
+    # Each lossy setting with the requirements that it affects, by its position in a file.
     losses: dict[object, tuple[LossySetting, list[Requirement]]] = {}
     for ends in finder.ends(context.outcomes.listed.durable):
         for loss in dict.fromkeys(stores.on_route(ends)):

@@ -123,6 +123,11 @@ def _draft(
 def _edit(
     net: BridgedNetwork, copying: BridgedNetwork, fault: _Fault, standbys: Sequence[EmptyStandby], takeover: Place
 ) -> _Edit:
+    """Choose the edit that gives a standby its copy.
+
+    An existing link from the source is corrected. Without one, the advice is to add a link, or to reverse an opposite
+    link that carries no declared message.
+    """
     source = net.names[fault.source]
     target = net.names[fault.target]
     if fault.is_forbidden:

@@ -6,6 +6,9 @@
 
 `assumed_of_moving_links` lists what a proof assumes about a link that one server runs for its whole cluster, such as a
 RabbitMQ shovel.
+
+A *fault* is a loop or a duplicate. A *move* takes one connection to a standby address. It maps the number of each of
+its arcs to that arc after the move.
 """
 
 from __future__ import annotations
@@ -81,6 +84,7 @@ class Failovers:
         return self._new_faults(after, _PickAdvice(after.net, self._topology))
 
     def _new_faults(self, after: Outcomes, advice: _Advice | _PickAdvice) -> list[Draft]:
+        """Return the findings for the faults of `after` that are not yet `known`, and add those to `known`."""
         loops, self.known = findings.loops(after, advice, self.known)
         duplicates, self.known = findings.duplicates(after, advice, self.known)
         return [*loops, *duplicates]
@@ -89,6 +93,8 @@ class Failovers:
         """Return a warning for each loop that arises when one connection moves to a standby address."""
         net = self._net
         drafts: list[Draft] = []
+        # The shapes of the moves that showed no new loop. Moves have one shape if they differ only by an exchange of
+        # twins. `moves` is lazy, so it sees each shape that the loop adds.
         harmless: set[Hashable] = set()
         moves = (move for move in self._moves_to_search() if self.search.shape_of(move) not in harmless)
         filter_count = max(1, sum(len(arc.entries) for arc in net.arcs))

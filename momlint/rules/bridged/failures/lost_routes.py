@@ -42,12 +42,16 @@ from momlint.rules.failures import (
     with_uplink_advice,
 )
 
-#: The publishers of some routes, by the key of the requirement and the subscriber.
+#: The publishers of some routes as a bit set, by the key of the requirement and the subscriber.
 _Routes: TypeAlias = dict[tuple[str, Subscriber], int]
 
 
 class LostRoutes:
-    """Reports the losses of some `requirements`. `normal` has their violations in normal operation."""
+    """Reports the losses of some `requirements`. `normal` has their violations in normal operation.
+
+    A requirement has a unique *key*, and a *label* that findings show. The requirements that are derived from one entry
+    or subscription share its label, and that entry or subscription is their *owner*.
+    """
 
     def __init__(self, requirements: Sequence[Requirement], normal: DeliveryVerdict) -> None:
         self._requirements = requirements
@@ -60,6 +64,7 @@ class LostRoutes:
         if interrupted:
             drafts.append(self._interruption(scenario, verdict, interrupted))
         interrupted_owners = {self._owner_of(key) for key, _ in interrupted}
+        # A route that is cut beyond an uplink gets MOM510, unless its owner has MOM502 in this failure.
         cut: _Routes = {}
         covered: _Routes = {}
         for (key, subscriber), publishers in self._interrupted(scenario, verdict.cut_beyond).items():
@@ -153,7 +158,7 @@ class LostRoutes:
 
 
 def _after_moves(publishers: int, moves: Mapping[int, int | None]) -> int:
-    """Return a set of publishers with each failed broker replaced by its standby."""
+    """Return a bit set of publishers with each failed broker replaced by its standby, or removed if it has none."""
     standbys = {standby for failed, standby in moves.items() if standby is not None and publishers >> failed & 1}
     return publishers & ~bit_set(moves) | bit_set(standbys)
 
@@ -179,7 +184,11 @@ def with_unread_name(draft: Draft, unread: UnreadName) -> Draft:
 def of_twins(
     draft: Draft, scenario: Scenario, twins: Iterable[tuple[Scenario, Mapping[int, int]]]
 ) -> Iterator[tuple[Scenario, Draft]]:
-    """Return a failure's MOM502 or MOM510 for each of its twins, with the twin's brokers swapped in."""
+    """Return a failure's MOM502 or MOM510 for each of its twins, with the twin's brokers swapped in.
+
+    A *twin* is a failure that differs only in the names of alike brokers. Each comes with a mapping from the brokers of
+    `scenario` to its own.
+    """
     assert draft.witness is not None
     numbers = scenario.normal.numbers
     route = numbers[str(draft.witness.source)], numbers[str(draft.witness.destination)]
@@ -201,6 +210,7 @@ def of_twins(
 def _interruption(
     code: str, scenario: Scenario, route: tuple[int, int], filter_: str, affected: Affected, isolated: Sequence[int]
 ) -> Draft:
+    """Like `interruption`. `route` has the source and the destination, and `isolated` those left without a link."""
     source, broker = route
     net, failed = scenario.normal, scenario.failed
     place = failed[0].place

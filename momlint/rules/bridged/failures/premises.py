@@ -27,10 +27,13 @@ from momlint.prove.stores.outages import CopyPlacement, Outage, most_failed, pla
 from momlint.rules.bridged.context import BridgedContext
 from momlint.rules.conclusions import Conclusion, Gap
 
+#: The first release of NATS whose hub cluster misses no message of a leaf cluster (see `old_hubs`).
 _REPAIRED_IN: Final = 2, 10, 23
 
 
 class _Contradiction(NamedTuple):
+    """A setting that contradicts an assumption, with the text of its finding."""
+
     location: Location
     message: str
     advice: str
@@ -116,6 +119,7 @@ def _lost_vote(cluster: Cluster, outages: Sequence[Outage]) -> Iterator[_Contrad
     if vote is None or not (vote.holders and vote.needs):
         return
     primary, *backups = (member.name for member in cluster.members)
+    # Treat the vote as a store with one copy at each voter. It stops if too few voters are left.
     placement = CopyPlacement((primary, *vote.holders, *backups), tuple((voter,) for voter in vote.holders))
     for outage in outages:
         with_primary = outage._replace(given=outage.given | {primary})
@@ -204,6 +208,7 @@ def _contradicted_subscribers(
     subscribed = dict(_subscriptions(context.topology, leaf.brokers))
     if not subscribed:
         return
+    # The brokers behind the hub are those that it reaches without entering the leaf cluster.
     neighbours: dict[int, set[int]] = defaultdict(set)
     for tail, head, _ in possible_steps(net):
         if head not in leaf.brokers:

@@ -6,6 +6,18 @@ duplicates. Workers may preview the colours and the tolerated failures in parall
 
 A finding is reported only in the first scenario that has its cause. A worker knows only the causes that were reported
 when it started, so the caller drops the findings of a `ScenarioPreview` that an earlier scenario has reported since.
+
+A large ``tolerate`` covers too many failures to search each one. `Failures._tolerated` therefore works as follows:
+
+1. In a reduced topology, `Shortcuts` may decide the single failures without a search.
+2. `Suspects` names each failure that may give a new result. The graph engine *replays* it, which means that it checks
+   the requirements in that failure.
+3. Each result narrows the remaining suspects. It also stands for the failure's *twins*, which differ only in the names
+   of alike edge brokers.
+
+A *fault* is a loop or a duplicate, and a *loss* is an undelivered route (MOM502, MOM510). `spread` distributes work
+over the workers, and is None without any. A *preview* is a worker's result for one scenario. The driver still takes the
+scenarios in order, so the findings do not depend on the workers.
 """
 
 from __future__ import annotations
@@ -72,7 +84,11 @@ class ColourSpread(ScreeningSpread, Protocol):
 
 
 class Failures:
-    """The checks of one topology. Each adds its findings to `drafts`, which keeps them if a limit ends the check."""
+    """The checks of one topology. Each adds its findings to `drafts`, which keeps them if a limit ends the check.
+
+    Run the checks of `first_checks`, `checks` and `last_checks` in that order, because each skips what the earlier ones
+    have reported. `find_all_faults` does all of this for a caller that has not searched normal operation.
+    """
 
     def __init__(
         self,
@@ -107,7 +123,8 @@ class Failures:
         self._survival = Survival(outcomes, self._pruner, verdict, ledger=ledger)
         self._findings = SurvivalFindings(self._survival, reported)
         self._bases = Bases(outcomes, self.colours, self._survival, self._failovers.search)
-        #: The failures of the colours that were checked without disconnecting a route.
+        #: The `Scenario.units` of the colours that were checked without disconnecting a route. A tolerated failure of
+        #: the same units needs no second search.
         self._decided: set[object] = set()
         #: The requirements that the search of the tolerated failures must decide.
         self._open_requirements = self._survival.requirements
@@ -137,6 +154,7 @@ class Failures:
         self._pending = self.colours
         for number, scenario in enumerate(self.colours):
             assert scenario.colour is not None
+            # Estimate the time of the remaining colours from the average of the earlier ones.
             if spread is not None and number and not previews:
                 seconds = (time.process_time() - started) / number * (len(self.colours) - number)
                 previews = self._previews(spread, number, seconds)
@@ -169,6 +187,7 @@ class Failures:
         return None if has_timeout or survival.undecided or survival.shared != shared else preview
 
     def _preview(self, scenario: Scenario) -> ScenarioPreview:
+        """Check a scenario for faults and then for delivery. Count the queries of each part apart."""
         survival, known = self._survival, self.known
         with counting_apart(self._outcomes) as queries:
             drafts = self._faults(scenario) if self._finds_faults else []
@@ -236,6 +255,7 @@ class Failures:
         net, survival = self._net, self._survival
         self.drafts += self._findings.of_tolerance(survival.count_tolerated(with_subscriptions=True))
         survival.undecided.clear()
+        # Nothing is left to search if the solver has ruled out all violations, or no failure changes the network.
         if self._is_screened or (has_members_or_zones(net.topology) and next(changing_network(net), None) is None):
             return True
         if (shortcuts := self._shortcuts()) is not None:
@@ -255,6 +275,7 @@ class Failures:
         # Workers preview the scenarios before they know the findings, so the limit starts only here.
         if any(map(fails_run, self.drafts)):
             self._outcomes.limit_confirmations()
+        # Unless the solver has ruled out all other failures, the verdict says that it trusts their selection.
         if not (suspects.is_complete or (are_few(self._outcomes) and self._solver_agrees())):
             self._outcomes.cross_check.relies_on(Trusted.SELECTED_FAILURES, [Property.FAULT_TOLERANCE])
         return True
@@ -302,6 +323,7 @@ class Failures:
         # After a lost message, the search of a large topology leaves the other requirements undecided.
         if survival.undecided or (survival.prunes and any(draft.code == "MOM502" for draft in self.drafts)):
             return False
+        # Ask only about the requirements that the search has found to hold.
         holding, has_loss = [], any(draft.code == "MOM502" for draft in self.drafts)
         for requirement in survival.requirements:
             if has_loss and requirement.entry is None:
@@ -337,6 +359,7 @@ class Failures:
                 return False
             return not twins.try_to_skip(scenario)
 
+        # `record_tolerated` need not search these failures again.
         def is_known(scenario: Scenario) -> bool:
             return scenario.failed in searched or scenario.units in self._decided or twins.try_to_skip(scenario)
 
@@ -353,7 +376,8 @@ class Failures:
             codes = {draft.code for draft in drafts} | {code for code, _ in violations}
             report(drafts, scenario)
             if survival.undecided:
-                continue
+                continue  # An incomplete result stands for no twin.
+            # The twins of a harmless failure are harmless. Those of a failure with one loss get a copy of its finding.
             if not codes:
                 twins.add(scenario)
             elif len(drafts) == 1 and codes.issubset(LOSS_CODES) and (others := [*twins.others(scenario)]):
@@ -363,6 +387,7 @@ class Failures:
                         report([draft], twin)
         if survival.undecided:
             self._leave_undecided(phrase("tolerance-check"))
+        # `_Reporting` has left out some failures after a loss, and those may violate further entries.
         if losses.broken:
             record_tolerated(
                 self._outcomes,
@@ -375,6 +400,8 @@ class Failures:
         self, suspects: Suspects, is_needed: Callable[[Scenario], bool], spread: ColourSpread | None
     ) -> Iterator[tuple[Scenario, ScenarioPreview | None]]:
         """Yield the suspects that are needed when their turn comes, each with its preview if a worker has made one."""
+        # Without workers, this loop yields every suspect. With workers, it ends after the first one, whose time is the
+        # estimate for the others.
         needed = filter(is_needed, suspects)
         for scenario in needed:
             started = time.process_time()
@@ -384,6 +411,8 @@ class Failures:
         else:
             return
         spent, checked = time.process_time() - started, 1
+        # While the solver selects the suspects, each depends on the earlier results. Any others are a fixed sequence,
+        # which the loop below takes in batches.
         yield from self._selected_with_previews(suspects, needed, is_needed, spread, spent)
         # The copies do not keep the topology that a check computes for its scenario.
         while waiting := [*map(replace, islice(needed, _MAX_PREVIEWS))]:
@@ -428,6 +457,7 @@ class Failures:
             scenario = next(needed, None)
             if scenario is None:
                 return
+            # Drop the previews of the failures that are no longer suspects.
             while ahead and ahead[0][0].failed != scenario.failed:
                 ahead.popleft()
             started = time.process_time()
@@ -455,7 +485,8 @@ class Failures:
 
         def is_settled(goal: ViolationGoal) -> bool:
             if goal.code in LOSS_CODES:
-                return False
+                return False  # `_Reporting` narrows the search for these.
+            # The tuple has the form of a cause: the code, the place, the filter and the client.
             return (goal.code, goal.subject, goal.key, None) in self._findings.causes or suspects.is_shown(
                 goal, violations
             )
@@ -500,6 +531,7 @@ class Failures:
 
     @property
     def _has_staying_links(self) -> bool:
+        """Return whether a link can stay at another broker after the failure that moved it is repaired."""
         return any(choice.follows_failure for choice in self._outcomes.ways.choices.values())
 
     def _add(self, find: Callable[[], Iterable[Draft]]) -> bool:
@@ -549,6 +581,7 @@ class FaultPreview(NamedTuple):
 
     def drafts_given(self, known: Faults) -> list[Draft] | None:
         """Return the findings if the `known` faults are reported, or None if these cover only a part of them."""
+        # Compare what this scenario has added with what earlier scenarios have reported since the worker started.
         if not self.after.without(self.before).overlaps(known.without(self.before)):
             return self.drafts
         is_covered = not any(self.after.without(known))

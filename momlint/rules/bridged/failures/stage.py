@@ -145,7 +145,10 @@ def _run_checks(context: BridgedContext, level: LevelSearch, failures: Failures)
 
 
 def _repeated_queries(context: BridgedContext, so_far: Conclusions) -> Iterator[Repeated]:
-    """Yield the repetitions among the unanswered queries. Each level asks about the same colours."""
+    """Yield the repetitions among the unanswered queries. Each level asks about the same colours.
+
+    `momlint.rules.bridged.proof` subtracts them, so that each query gets one finding.
+    """
     of_searches = (Unanswered(subject, why) for subject, why in context.outcomes.queries.undecided)
     for query, count in Counter((*so_far.of(Unanswered), *of_searches)).items():
         yield from [Repeated(query)] * (count - 1)
@@ -198,6 +201,7 @@ def _relays(
     def is_link(arc: Arc) -> bool:
         return not arc.is_client and processes[arc.tail] != processes[arc.head]
 
+    # Only a broker with two connections can relay. This cheap test often saves following the paths.
     suspects = _with_two_links(net, processes, is_link).intersection(brokers)
     if not suspects:
         return

@@ -6,6 +6,14 @@ deliveries, the most standby addresses gained, and the finding's anchor (see `mo
 
 For a full mesh in a topology file, a hop limit of 1 comes before all of these. Each broker of such a mesh reaches every
 other directly, so the limit ends the loop and keeps all links.
+
+For example, every broker publishes, and the links ``a → b``, ``b → c`` and ``a → c`` give ``c`` each message of ``a``
+twice. Removing any of them ends the duplicate. Without ``a → b``, ``b`` misses the messages of ``a``. Without
+``b → c``, ``c`` misses those of ``b``. So the only safe repair removes ``a → c``.
+
+- A *repair* is a tuple of edits that ends the fault. It is *safe* if `Safety` finds no lost delivery.
+- A *choice* is an edit that the help offers, with its drawback, if there is no safe repair.
+- The *budget* counts message states, and not seconds. A *message state* is one `Copy` that a search visits.
 """
 
 from __future__ import annotations
@@ -65,7 +73,10 @@ class ForwardingFault(NamedTuple):
 
 
 class Adviser:
-    """Adds repairs to the findings of one topology, within one search budget."""
+    """Adds repairs to the findings of one topology, within one search budget.
+
+    All findings share the budget, so the order of the calls to `advise` decides how much each gets.
+    """
 
     def __init__(self, loaded: LoadedTopology, outcomes: Outcomes, *, finds_repairs: bool = True) -> None:
         self._finds_repairs = finds_repairs
@@ -104,6 +115,7 @@ class Adviser:
 
     def _with_advice(self, draft: Draft, fault: ForwardingFault) -> Draft:
         search = _Search(self._outcomes, self._edits, self._safety, fault)
+        # A cycle that a guard already ends (MOM802) gets no hop limit for its mesh.
         arcs = {step.arc for path in fault.paths for step in path} if fault.guards == Guards() else set()
         # Leave half of the budget for later findings.
         repair = search.run(self._budget // 2, mesh_limits(self._loaded, self._outcomes.net, arcs))
@@ -136,6 +148,7 @@ class Adviser:
 
         def cycle(analysed: AnalysedClass) -> Paths:
             paths = fault.remaining(analysed)
+            # A loop has one path, and a duplicate has two.
             return paths if len(paths) == 1 else ()
 
         search = _Search(self._outcomes, self._edits, self._safety, fault._replace(remaining=cycle))
@@ -164,6 +177,7 @@ class Adviser:
         A repair with a `risk` follows the finding's own help. ``fix`` checks the whole input before it applies one.
         """
         net = self._outcomes.net
+        # Prefer the anchor, then a step of the fault, and then any filter or link that the repair changes.
         steps = [fault.anchor, *(step for path in fault.paths for step in path)]
         others = (fault.anchor._replace(arc=arc, entry=n) for edit in repair for arc, n in sorted(edit.removed))
         limited = (fault.anchor._replace(arc=arc, entry=0) for edit in repair for arc in sorted(edit.limited))
@@ -212,7 +226,14 @@ def _changes(edit: LinkEdit, step: Step) -> bool:
 
 
 class _Search:
-    """A depth-first branch-and-bound search for the repair of one fault."""
+    """A depth-first branch-and-bound search for the repair of one fault.
+
+    Call `run` first, and then `risk` if it found a repair, or `choices` if it found none. Each call gets a new budget,
+    and `spent` adds up what they have used. The searches of one topology share `Safety.budget`, so a new search ends
+    the previous one.
+
+    A *connection* here is the number of its first arc, which `_connection` returns.
+    """
 
     def __init__(self, outcomes: Outcomes, edits: LinkEdits, safety: Safety, fault: ForwardingFault) -> None:
         self._net = outcomes.net
@@ -222,10 +243,13 @@ class _Search:
         self._classes = list({id(topic_class): topic_class for topic_class in fault.classes}.values())
         self._is_partial = bool(outcomes.applied["skipped origins"])
         self._seen: set[frozenset[LinkEdit]] = set()
+        #: The number of topic classes that cross each connection.
         self._loads: dict[int, int] = {}
         #: The verified repairs with the lowest cost so far.
         self._best: list[_Edits] = []
+        #: The states that were spent before the latest `_allow`, plus the budget that it gave.
         self._granted = safety.budget = 0
+        #: Whether `run` has tried every combination of edits within its budget.
         self.is_exhaustive = False
 
     @property
@@ -234,6 +258,7 @@ class _Search:
         return self._granted - self._safety.budget
 
     def _allow(self, budget: int) -> None:
+        """Replace the remaining budget, and keep the count of `spent`."""
         self._granted = self.spent + budget
         self._safety.budget = budget
 
@@ -299,18 +324,21 @@ class _Search:
             # A wider removal or a lower limit replaces an earlier edit.
             still_needed = (edit for edit in taken if not (edit.removed <= option.removed and edit.arcs <= option.arcs))
             edits = (*still_needed, option)
-            self._safety.spend(0)
+            self._safety.spend(0)  # Even an option that is skipped costs the fixed overhead.
             if frozenset(edits) in self._seen or len(edits) > _MAX_EDITS or self._has_shorter_form(edits):
                 continue
             self._seen.add(frozenset(edits))
             if self._best and self._cost(edits) > self._cost(self._best[0]):
                 continue
             edited = self._safety.apply(edits)
+            # This quick test covers only the latest edit and the publishers next to it. A whole repair gets the full
+            # test below.
             if self._safety.objection(edited._replace(arcs=option.arcs), nearby=True) is not None:
                 continue
             if remaining := self._remaining(edits):
                 self._extend(edits, remaining)
             elif self._safety.objection(edited) is None:
+                # One repair is known now, so the search for a better one gets only a small budget.
                 if not self._best:
                     self._allow(min(self._safety.budget, _EXTRA_BUDGET))
                 self._best = [*(repair for repair in self._best if self._cost(repair) == self._cost(edits)), edits]
@@ -321,13 +349,14 @@ class _Search:
         topology = self._net.topology
         options: list[LinkEdit] = []
         for path in paths:
-            hops = 0
+            hops = 0  # The hop counters of the copy, packed as in `BridgedNetwork.raised`.
             for step in path:
                 arc = arcs[step.arc]
                 options += [edit for edit in self._edits.removals(step.arc) if _changes(edit, step)]
                 has_limit = arc.max_hops is not None and takes_key(
                     topology.links[arc.link].kind, topology.product, "max_hops"
                 )
+                # Only a duplicate has several paths. A limit of the hops made so far stops this copy here.
                 if len(paths) > 1 and has_limit and (limit := self._net.counted(arc, hops)):
                     options.append(self._edits.limit(step.arc, limit))
                 if arc.forgets:
@@ -391,6 +420,7 @@ class _Search:
             others = tuple(other for other in edits if other is not removal)
             if twin is None or twin in map(self._connection, others):
                 continue
+            # After a failover, the removed bridge works and its twin does not.
             failover = (*others, self._edits.removals(twin)[0])
             if not self._remaining(failover) and self._safety.objection(self._safety.apply(failover)) is None:
                 text = f"replace the connection `{self._edits.name(min(removal.arcs))}` with a standby address on "

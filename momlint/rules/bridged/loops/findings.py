@@ -15,6 +15,17 @@ its connections only if that fault affects no further entry (see `Faults`).
 
 A baseline records a fault by its hops, its topics with their publisher, and its subscribers. The example topic of the
 finding would not do, because an unrelated filter can change it.
+
+There are three kinds of finding, each with its own entry point:
+
+- `loops`: a cycle is *endless* if a message circles for ever (MOM801), and *growing* if each round also renames it
+  (MOM807).
+- `duplicates`: two paths bring one message to a broker (MOM804). `renamed_duplicates` adds the copies that arrive under
+  different names, and that one subscription reads.
+- `guarded_loops`: only a *guard* ends a cycle, such as a hop limit (MOM802).
+
+An *entry* is a key of ``topics``, except in ``arc.entries`` and ``step.entry``, where it is a filter. A set of
+connections holds their names. `Faults` has what is already reported, and `Draft.faults` has what a baseline records.
 """
 
 from __future__ import annotations
@@ -97,6 +108,7 @@ def loops(outcomes: Outcomes, adviser: Adviser, known: Faults) -> tuple[list[Dra
                 growing.append(_Cycle(outcomes, analysed, outcome.growth, entries, subscribers))
     drafts, looping = _loop_findings(outcomes, adviser, endless, growing, known.looping)
     shown = known.endless_entries | _entries_of(drafts)
+    # A cycle that another one has covered still needs a finding if it floods an entry that no finding names.
     # A growing loop covers an endless one over its connections, so each kind gets a pass of its own.
     for hidden_endless, hidden_growing in (([], growing), (endless, [])):
         further, _ = _loop_findings(
@@ -108,6 +120,8 @@ def loops(outcomes: Outcomes, adviser: Adviser, known: Faults) -> tuple[list[Dra
         )
         drafts += further
         shown |= _entries_of(further)
+    # Cover every connection on which a message loops, and not only those of the example cycles. If the user has
+    # accepted a loop, this would hide the other loops over its connections.
     if outcomes.accepted_loops is None:
         arcs = (arc for analysed in outcomes.analysed for arc in analysed.class_outcome.looping)
         looping.update(outcomes.net.arcs[arc].connection for arc in arcs)
@@ -120,6 +134,7 @@ def duplicates(outcomes: Outcomes, adviser: Adviser, known: Faults) -> tuple[lis
     Paths that diverge over the same connections share a finding.
     """
     reported = known.looping | known.duplicating
+    # For each duplicate: the connections in which its paths differ, its sort key, itself, and its number of copies.
     causes: list[tuple[list[str], tuple[object, ...], Duplicate, int]] = []
     groups = _Groups()
     for analysed in outcomes.analysed:
@@ -142,6 +157,7 @@ def duplicates(outcomes: Outcomes, adviser: Adviser, known: Faults) -> tuple[lis
         repeated = draft.repeated.union(*(renamed.entries.get(name, ()) for name in own))
         draft = replace(draft, repeated=repeated, faults=[*draft.faults, *renamed.faults_over(own)])
         connections = with_substitutes(outcomes.net, own)
+        # A repair must end the duplicates over these connections. Those of other findings may remain.
         remaining = partial(duplicate_paths, outcomes, connections, reported - own)
         fault = ForwardingFault(
             copy_paths, anchor, [duplicate.analysed.topic_class for duplicate, _ in group], remaining
@@ -149,6 +165,7 @@ def duplicates(outcomes: Outcomes, adviser: Adviser, known: Faults) -> tuple[lis
         return draft if _is_same_path(copy_paths) else adviser.advise(draft, fault)
 
     drafts = [*within_limit(outcomes.net, by_root, describe)]
+    # The groups beyond the limit get no finding, so the last finding names their entries.
     omitted = [duplicate for group in islice(by_root.values(), len(drafts), None) for duplicate, _ in group]
     drafts = _with_entries(drafts, _refusing_entries(outcomes, omitted))
     drafts = _with_entries([*drafts, *renamed.drafts], set[str]().union(*renamed.entries.values()))
@@ -245,7 +262,11 @@ def _order(net: BridgedNetwork, step: Step) -> tuple[int, int]:
 
 
 class _Cycle:
-    """A cycle of one topic class. `steps` starts at the broker that is declared first."""
+    """A cycle of one topic class. `steps` starts at the broker that is declared first.
+
+    `walk` has the numbers of its brokers, with the first one again at the end. The cycle with the lowest `rank` is the
+    example of its group.
+    """
 
     def __init__(
         self,
@@ -284,7 +305,7 @@ class _Cycle:
 
     @property
     def key(self) -> str:
-        """Identify the cycle in every scenario. No connection has such a name."""
+        """Identify the cycle in every scenario. The null character keeps it apart from the names of connections."""
         return f"\0{sorted({(*_order(self.net, step), self.net.arcs[step.arc].tail) for step in self.steps})}"
 
     @property
@@ -400,6 +421,7 @@ def _without_accepted(
     accepted_groups = _grouped([cycle for cycle in recorded if reported.isdisjoint(cycle.connections)])
 
     remaining: list[_Cycle] = []
+    # This list grows during the loop. The cycles that a comment does not suppress are grouped and tested again.
     waiting = _grouped(others)
     for group in waiting:
         # The comment may stand at any filter of the shown cycle, because the advice can move the finding there.
@@ -433,6 +455,7 @@ def _faults_of(group: Sequence[_Cycle]) -> list[TopicRoutes]:
 
 
 def _loop(outcomes: Outcomes, adviser: Adviser, group: Sequence[_Cycle]) -> Draft:
+    """Return MOM801 for a group of endless cycles. The first one is the example."""
     cycle = group[0]
     last = cycle.last()
     arc, names = cycle.net.arcs[last.arc], cycle.net.names
@@ -460,6 +483,7 @@ def _loop(outcomes: Outcomes, adviser: Adviser, group: Sequence[_Cycle]) -> Draf
 
 
 def _growth(group: Sequence[_Cycle]) -> Draft:
+    """Return MOM807 for a group of growing cycles. The first one is the example."""
     cycle = group[0]
     last = cycle.last()
     entries = [cycle.net.arcs[step.arc].entries[step.entry] for step in cycle.steps]
@@ -503,6 +527,7 @@ def _guarded_cycles(outcomes: Outcomes, guard: str, analysed: AnalysedClass) -> 
 
 
 def _guarded_fault(outcomes: Outcomes, guard: str, group: Sequence[_Cycle]) -> ForwardingFault:
+    """Return the fault to repair for some guarded cycles. It remains while they would loop without their `guard`."""
     connections = with_substitutes(outcomes.net, {name for cycle in group for name in cycle.connections})
 
     def remaining(analysed: AnalysedClass) -> Paths:
@@ -611,6 +636,8 @@ def _is_same_path(copy_paths: Sequence[Sequence[Step]]) -> bool:
 
 
 class _Duplicate(NamedTuple):
+    """The copies of a message from `origin` that one subscriber reads under different names."""
+
     origin: int
     renamed: RenamedCopies
 
@@ -674,11 +701,13 @@ def _rank(duplicate: _Duplicate) -> tuple[int, int, int]:
 
 
 def _draft(net: BridgedNetwork, found: RenamedDuplicates, duplicate: _Duplicate) -> Draft:
+    """Return MOM804 at the subscriber that reads one message under several names."""
     subscriber, example, copies, ways = duplicate.renamed
     broker, source = net.names[subscriber.broker], net.names[duplicate.origin]
     topic = net.language.text(example)
     names, paths, related = [], [], []
     for path in ways:
+        # The name on arrival is the published one without its first `cut` tokens, and with `add` before it.
         cut, add = path[-1].topic if path else Rewritten()
         names.append(net.language.text((*add, *example[cut:])))
         paths.append(arrow([source, *(net.names[net.arcs[step.arc].head] for step in path)]))
@@ -760,5 +789,6 @@ def distinct(faults: Iterable[TopicRoutes]) -> list[TopicRoutes]:
     """Return each of some faults once. They have the same list of brokers, which is too long to compare."""
     by_key: dict[object, TopicRoutes] = {}
     for fault in faults:
+        # The first three fields of a `RouteSet` are its topic, its subscriber and its publishers.
         by_key[(fault.routes[:3], fault.subset) if isinstance(fault, DetailedRoutes) else fault[:3]] = fault
     return [*by_key.values()]

@@ -41,6 +41,7 @@ def check_leaf_nodes(net: BridgedNetwork, *, is_deployed: bool) -> LeafNodes:
     result = LeafNodes()
     if not _needs_tree(net.topology, is_deployed=is_deployed):
         return result
+    # Build a spanning forest. A connection is `closing` if the forest already joins its ends.
     networks: DisjointSets[int] = DisjointSets()
     forest: dict[int, list[tuple[Arc, int]]] = defaultdict(list)
     closing = []
@@ -54,7 +55,7 @@ def check_leaf_nodes(net: BridgedNetwork, *, is_deployed: bool) -> LeafNodes:
             networks.join(arc.tail, arc.head)
             forest[arc.tail].append((arc, arc.head))
             forest[arc.head].append((arc, arc.tail))
-    cyclic = set()
+    cyclic = set()  # The roots of the networks that have a finding.
     for arc in closing:
         if networks.root(arc.tail) not in cyclic:
             cyclic.add(networks.root(arc.tail))

@@ -9,6 +9,11 @@ The `TrafficIndex` lists the topic classes whose deliveries a repair must preser
 that an edit changes. In a reduced topology, this happens one family at a time. A *family* is a part of the topology
 that shares no topics with the rest: a cyclic *core*, and the *trees* around it. A *channel* holds the filters of one
 arc within a family.
+
+- An arc, also called a *directed link*, is passed as its index in ``net.arcs``.
+- A *connection* is all the arcs that one definition in the source text creates (see `LinkEdits.siblings`).
+- *Traffic* is a topic class whose deliveries an edit must preserve. It is *assumed* if nothing declares it.
+- The *budget* counts the message states that the searches may still visit. `advice` sets it.
 """
 
 from __future__ import annotations
@@ -95,6 +100,7 @@ class LinkEdits:
             group = groups.setdefault(definition, [])
             group.append(number)
             self.siblings.append(group)
+        #: The result of `removals`, by the first arc of each connection.
         self._removals: dict[int, list[LinkEdit]] = {}
 
     def name(self, arc: int) -> str:
@@ -110,6 +116,7 @@ class LinkEdits:
         """Return the edits that remove a link's connection or a part of it. The whole connection comes first."""
         group = self.siblings[arc]
         if group[0] not in self._removals:
+            # Several instructions can remove the same filters. The first one is kept.
             unique: dict[frozenset[Filter], LinkEdit] = {}
             for removal in self._list_removals(group):
                 unique.setdefault(removal.removed, removal)
@@ -183,6 +190,7 @@ class LinkEdits:
             yield from self._filter_removals(group, by_direction=parts.filter_directions)
 
     def _direction(self, numbers: Sequence[int]) -> LinkEdit:
+        """Return the edit that removes all filters of some arcs, which lead in one direction."""
         first = numbers[0]
         text = f"stop forwarding {self._route(first)}"
         edit = RepairEdit("remove_forwarding", self._net.arcs[first].place, text, self._is_outward(first))
@@ -222,6 +230,7 @@ class LinkEdits:
         return False
 
     def _filters(self, numbers: Iterable[int]) -> frozenset[Filter]:
+        """Return the filters of some arcs that forward. No edit removes a filter that denies."""
         arcs = self._net.arcs
         return frozenset(
             (arc, position) for arc in numbers for position, entry in enumerate(arcs[arc].entries) if not entry.deny
@@ -238,7 +247,11 @@ class LinkEdits:
 
 
 class Edited(NamedTuple):
-    """A topology after some edits. `net` has the new hop limits, and `arcs` lists all changed links."""
+    """A topology after some edits. `net` has the new hop limits, and `arcs` lists all changed links.
+
+    The filters `removed` are still in `net`, so all numbers stay valid. `Safety` leaves them out of each topic class
+    instead.
+    """
 
     net: BridgedNetwork
     removed: frozenset[Filter] = frozenset()
@@ -249,6 +262,10 @@ class Safety:
     """Evaluates edits. Methods raise `TooLarge` once they have searched `budget` message states.
 
     `faulty_links` holds the ids of the links that may not deliver, by rule code. No traffic may move to such a link.
+
+    `complete` is false if a part of the input was not read. Then the declared traffic may not be all the traffic.
+
+    Set `budget` first. Then pass the result of `apply` to `objection`, `outcome`, `risk` or `rerouted`.
     """
 
     def __init__(
@@ -355,6 +372,7 @@ class Safety:
         traffic = [
             carried for carried in self.traffic_on(edited.arcs) if not nearby or carried.topic_class.origin in tails
         ]
+        # A delivery that had a path with TLS on every link must still have one, and likewise for each combination.
         for required in self._requirements(edited):
             for carried in traffic:
                 if (reason := self._loss(edited, carried, required)) is not None:
@@ -448,7 +466,7 @@ class Safety:
         waiting, seen = [(start, 0)], {start}
         for state, hops in waiting:
             if len(seen) > self.budget:
-                break
+                break  # `spend` raises `TooLarge` below, so no partial result is returned.
             for step, after in sends(edited.net, topic_class, state, guards):
                 if after not in seen and step.arc not in failed and required <= self._guarantees[step.arc, step.entry]:
                     seen.add(after)
@@ -459,6 +477,7 @@ class Safety:
         return distances
 
     def _restricted(self, edited: Edited, traffic: PreservedTraffic) -> TopicClass:
+        """Return the class of some traffic without the steps that the edits remove."""
         if not edited.arcs:
             return traffic.topic_class
         on_demand = self._net.asks and not traffic.assumed
@@ -492,6 +511,9 @@ class TrafficIndex:
 
     `budget` returns what is left to spend. External brokers are assumed to publish every topic. With `everywhere`, all
     brokers are.
+
+    The traffic is loaded in *parts*. An unreduced topology is one part. In a reduced one, a part is a family, or else
+    the core or one tree channel of a large family.
     """
 
     def __init__(
@@ -503,10 +525,14 @@ class TrafficIndex:
         self._spend, self._budget = spend, budget
         self._everywhere = everywhere
         self._traffic: list[PreservedTraffic] = []
+        #: For each arc, the positions in `_traffic` of the classes that cross it.
         self._users: dict[int, list[int]] = defaultdict(list)
+        #: The keys of the loaded parts: None for the whole topology, the `id` of a family, or a channel's arc and
+        #: ports.
         self._loaded: set[object] = set()
         #: The largest budget with which each part of the traffic was tried.
         self._tried_with: dict[object, int] = {}
+        #: Whether the core and each tree channel are separate parts, by the `id` of the family.
         self._is_local: dict[int, bool] = {}
 
     def on(self, arcs: Iterable[int]) -> list[PreservedTraffic]:
@@ -522,8 +548,10 @@ class TrafficIndex:
         return [self._traffic[position] for position in sorted(positions)]
 
     def _load(self, key: object, traffic: Iterator[PreservedTraffic]) -> None:
+        """Add one part, unless it is loaded. `traffic` is a generator, so a skipped part costs nothing."""
         if key in self._loaded:
             return
+        # The part has exhausted a budget at least as large, so another attempt would only waste this one.
         if key in self._tried_with and self._budget() <= self._tried_with[key]:
             raise TooLarge
         self._tried_with[key] = self._budget()
@@ -539,9 +567,11 @@ class TrafficIndex:
         yield from self._assumed(FilterIndex(self._net), self._undeclared(range(len(self._net.outs))))
 
     def _undeclared(self, brokers: Iterable[int]) -> list[int]:
+        """Return those of some brokers that are assumed to publish every topic."""
         return [broker for broker in brokers if self._everywhere or self._net.topology.brokers[broker].external]
 
     def _assumed(self, scope: FilterIndex, origins: Iterable[int]) -> Iterator[PreservedTraffic]:
+        """Yield the classes of all topics from some origins, whoever subscribes. `scope` has the filters to follow."""
         classes = Classes(self._unsubscribed, scope, self._outcomes.classes.sets)
         ordered = sorted(origins)
         roles = [*map(self._outcomes.pruner.rim.role, ordered)]
@@ -552,7 +582,7 @@ class TrafficIndex:
             for topic_class in classes.split(origin, [Constrained((), ())]):
                 cost += self._charge(topic_class)
                 yield PreservedTraffic(topic_class, assumed=True)
-            # Each twin costs as much, so a search that cannot pay for all of them ends now.
+            # Each origin with the same role costs as much, so a search that cannot pay for all of them ends now.
             if cost * waiting[role] > self._budget():
                 raise TooLarge
 
@@ -584,10 +614,12 @@ class TrafficIndex:
             self._load(channel[:3], self._local(family, [channel]))
 
     def _local(self, family: TopicFamily, channels: Sequence[Channel]) -> Iterator[PreservedTraffic]:
+        """Yield every topic from the senders of some channels, followed only over those channels."""
         scope = FilterIndex.of(self._net, channels, family.longest_path)
         yield from self._assumed(scope, {self._net.arcs[channel.arc].tail for channel in channels})
 
     def _whole_family(self, family: TopicFamily) -> Iterator[PreservedTraffic]:
+        """Yield the declared traffic of a family, and then the assumed traffic."""
         net = self._net
         scope = FilterIndex.of(net, family.channels, family.longest_path)
         classes = Classes(net, scope, self._outcomes.classes.sets, may_merge=True)
@@ -612,8 +644,10 @@ def _is_memoryless(net: BridgedNetwork, family: TopicFamily) -> bool:
     core, trees = arcs[: len(family.core)], arcs[len(family.core) :]
     arriving = {(channel.head, arc.connection) for channel, arc in core}
     leaving = {(channel.tail, arc.connection) for channel, arc in core}
+    # If two brokers share a name for loop detection, a visit to one blocks the other.
     if len(set(identities)) < len(identities):
         return False
+    # Split horizon joins the two parts if a tree channel shares a connection with the core at one port.
     return not any(
         (channel.tail, arc.connection) in arriving or (channel.head, arc.connection) in leaving
         for channel, arc in trees

@@ -116,6 +116,8 @@ class _Advice:
     def of(self, write: AcknowledgedWrites) -> str:
         """Return the help for a store. Raises `TooLarge`."""
         ends, held, _ = write
+        # A store in the brokers' files has its own settings. That of a design gets the advice for its entry, which must
+        # suit every cluster that holds one of the entry's stores.
         if held.entry is None:
             key: Hashable = held.kind, held.store.copies_setting, held.store.needs_setting, ends.tolerate
             if key not in self._known:

@@ -2,6 +2,9 @@
 
 There is one MOM504 finding for each setting to change. MOM816 reports a store about which the input lacks a fact.
 `StoreFindings` covers the clusters in brokers' files, and `DesignFindings` those that a topology file declares.
+
+A ``stop`` is a `StoppedStore`: a store with one failure after which it accepts no write. ``held.cluster`` is an index
+of ``topology.clusters``. A *flow* is the source and the target of a mirror.
 """
 
 from __future__ import annotations
@@ -34,12 +37,17 @@ MAX_RELATED = 5
 
 
 class StoreFindings:
-    """Collects the stores that stop, and those that cannot be checked. The `ledger` gets the unchecked entries."""
+    """Collects the stores that stop, and those that cannot be checked. The `ledger` gets the unchecked entries.
+
+    Pass every result to `record`, and then call `drafts`.
+    """
 
     def __init__(self, net: BridgedNetwork, ledger: Ledger) -> None:
         self._topology, self._ledger = net.topology, ledger
         self._membership, self._stores = net.membership, RequiredStores(net)
+        #: The stopped stores, by the setting that their remedy changes.
         self._faults: dict[Location, StoreFault] = {}
+        #: MOM816, by the index of the cluster and the reason.
         self._gaps: dict[tuple[int, str], Draft] = {}
 
     def record(self, result: StoreResult) -> None:
@@ -63,6 +71,7 @@ class StoreFindings:
             fault = self._faults[remedy.location] = StoreFault(stop, remedy)
         if remedy.strength > fault.remedy.strength:
             fault.remedy = remedy
+        # A store that is never writable is the better example.
         if fault.stop.needs_failure and not stop.needs_failure:
             fault.stop = stop
         fault.stores.add((stop.held.cluster, store.node, store.name))
@@ -300,6 +309,7 @@ class StoreFault:
 
     stop: StoppedStore
     remedy: Remedy
+    #: The index of the cluster, the node and the name of each store.
     stores: set[tuple[int, str, str]] = field(default_factory=set)
     topics: dict[str, Topic] = field(default_factory=dict)
 

@@ -2,6 +2,9 @@
 
 MOM504 reports the placement of a cluster once for each key, and a store with too few copies at its setting. MOM507
 reports a drain that cannot end, and MOM816 a missing fact.
+
+A *domain* is a machine or a zone, and a *key* is one of those three keys of ``tolerate``. A `DomainOutage` is one key
+with its count, such as ``zones: 1``. A *budget* is a PodDisruptionBudget of Kubernetes.
 """
 
 from __future__ import annotations
@@ -132,9 +135,12 @@ class DomainFindings:
             self.doubt(outage, name, keys, why=result.unknown, advice=advice, location=location)
         if failure is None or not failure.members:
             return  # The check of normal operation reports a store that is never writable.
+        # If the store stops even when each failed domain takes only one member, no placement can save it.
         kind, lacks_copies = example.kind, len(failure.members) <= outage.failures
         for held, topics in stores:
             remedy: DomainRemedy | None = None
+            # The stores with one cause share a finding. The cause is the placement of the cluster under this key, the
+            # size of the cluster, or the setting for the copies. Beyond the limit, it is `(cluster, None)`.
             cause: Hashable = held.cluster, outage.key
             if lacks_copies:
                 is_durable = any(topic.durable for topic in topics)

@@ -10,6 +10,14 @@ needs, adds members, or places them differently.
     stopped by a machine, zone or drain      `domain_remedy`
 
 The last three apply each candidate to the records and check it again, so their advice is known to be enough.
+
+For example, a Kafka topic has 2 copies, a write needs 2, and one broker may fail. The advice is 3 replicas. If only two
+brokers can hold a copy, the cluster *lacks room*, and the advice is also to add a broker.
+
+- The *numbers* of a store are its copies and its needs, such as ``replicas`` and ``min_insync_replicas``.
+- An `Outage` is a set of failures to survive, such as any one zone. ``Outage()`` is normal operation.
+- A *place* is a site, a zone or a group, whose members fail together. A *domain* is a machine or a zone in Kubernetes.
+- A *plan* is a pair of numbers for an entry, with a `MemberChange` for each cluster that holds its store.
 """
 
 from __future__ import annotations
@@ -113,6 +121,7 @@ class EntryRemedies:
         cluster = clusters[0].cluster
         if is_durable and "min_insync_replicas" in CLUSTERING[cluster.product].keys:
             return self._keeping_records(entry, clusters)
+        # Prefer other numbers and racks. Only if none are enough, take the plan that adds the fewest members.
         plan = next(self._plans(_other_numbers(entry, clusters), clusters, may_grow=False), None)
         if plan is not None:
             return _worded(entry, plan, clusters)
@@ -149,6 +158,7 @@ class EntryRemedies:
         may_grow: bool,
         is_durable: bool = False,
     ) -> Iterator[_Plan]:
+        """Yield a plan for each candidate that can survive at every cluster. `may_grow` allows new members."""
         for entry in candidates:
             changes = []
             for exposed in clusters:
@@ -164,6 +174,7 @@ class EntryRemedies:
     ) -> MemberChange | None:
         name = exposed.cluster.name
         numbers = entry.replicas, entry.min_insync_replicas
+        # Entries with the same numbers share the answer, if they agree on whether they publish at this cluster.
         key = name, exposed.outages, numbers, name in entry.publishers, may_grow, is_durable
         if key not in self._changes:
             sizes = [_NO_CHANGE, *additions()] if may_grow else [_NO_CHANGE]
@@ -178,10 +189,12 @@ def _places(exposed: ExposedCluster) -> str:
 
 def _keeps_writes(exposed: ExposedCluster, store: Store) -> bool:
     """Return whether no outage takes all the replicas that have acknowledged a write."""
+    # A write is on `needs` replicas, so at most `needs - 1` may fail. That leaves `copies - needs + 1`.
     return _survives(exposed, store._replace(needs=(store.copies or 0) - (store.needs or 0) + 1))
 
 
 def _survives(exposed: ExposedCluster, store: Store) -> bool:
+    """Return whether a store has the copies that a write needs in each outage of its cluster."""
     placement = placement_of(exposed.cluster, store)
     copies = store.copies or 0
     return all(stopping_failure(placement, copies, store.needs or 0, outage) is None for outage in exposed.outages)
@@ -226,6 +239,7 @@ def _risked_needs(plan: _Plan, clusters: Sequence[ExposedCluster]) -> int | None
 def _smallest_change(
     entry: EntryStore, exposed: ExposedCluster, sizes: Sequence[MemberChange], *, is_durable: bool
 ) -> MemberChange | None:
+    """Return the first of the `sizes`, with any racks, that saves the store of an entry and breaks nothing else."""
     for size, key in product(sizes, rack_keys(exposed.cluster)):
         change = size._replace(racks_by=key)
         changed = after_change(exposed, change)
@@ -252,11 +266,13 @@ def _breaks_quorum(exposed: ExposedCluster, change: MemberChange) -> bool:
 
 
 def _with_voters(quorum: Store, changed: Cluster, change: MemberChange) -> Store:
+    """Return a quorum in which the added members vote too. They are the last members of `changed`."""
     voters = (*(quorum.holders or ()), *(member.name for member in changed.members[-change.added :]))
     return quorum._replace(holders=voters, copies=len(voters), needs=majority(len(voters)))
 
 
 def _has_roles(cluster: Cluster) -> bool:
+    """Return whether some members only vote or only hold messages, so that a new member needs `roles`."""
     return any(member.holds_nothing or not member.votes for member in cluster.members)
 
 
@@ -336,11 +352,13 @@ def domain_remedy(
     location, label = _weak_rule(cluster.placement, outage, failure.members)
     holders = {member.name for store in stores for member in cluster.holders_of(store)}
     templates = [template for template in cluster.placement.templates if holders.intersection(template.members)]
+    # Take the first change of the stores that works, with the advised rule in every pod template or else in none.
     for changed, steps in _store_changes(cluster, stores, outage):
         if not _survive(_with_rules(cluster, templates, outage), changed, outage):
             if not (steps and _survive(cluster, changed, outage)):
                 continue
             templates = []
+        # Drop each template whose rule is not needed, so that the advice is as short as possible.
         for template in [*templates]:
             fewer = [other for other in templates if other != template]
             if _survive(_with_rules(cluster, fewer, outage), changed, outage):
@@ -540,6 +558,11 @@ def _racks(exposed: ExposedCluster, key: str) -> dict[str, str]:
 
 
 def _with_places(outage: Outage, old: frozenset[str], places: Sequence[Sequence[str]]) -> Outage:
+    """Extend an outage to the new members, of which `places` lists those that fail together.
+
+    A group with all the `old` members gets the new ones too. Each kind of group that divides the old members gets one
+    more group for each place.
+    """
     new = frozenset[str]().union(*places)
     groups = [group._replace(names=group.names | new) if old <= group.names else group for group in outage.groups]
     for noun in _dividing(outage.groups, old):
@@ -617,11 +640,13 @@ def _keeping_records(store: Store, exposure: HolderCounts) -> Remedy | None:
     """Return the change after which a Kafka topic stays writable, and keeps its acknowledged records."""
     if store.needs_setting is None or not store.is_topic or not exposure.failed:
         return None
+    # If a write needs more replicas than can fail, one of them survives, so the usual remedy is safe.
     if _numbers(store, exposure.failed, exposure.holders)[1] > exposure.failed:
         remedy = _with_other_numbers(store, exposure)
         lacks_room, _ = remedy.strength
         if not lacks_room:
             return remedy
+    # If f holders can fail, a write needs f + 1 replicas to be safe, and the topic needs 2f + 1 to stay writable.
     has_room = 2 * exposure.failed + 1 <= exposure.holders
     needs = (exposure.failed if has_room else exposure.failed_if_grown) + 1
     copies = 2 * needs - 1
@@ -662,6 +687,7 @@ def _numbers(store: Store, failed: int, holders: int) -> tuple[int, int]:
     copies, needs = min(store.copies or store.requested_copies or 1, holders), _stated_needs(store)
     if store.is_majority:
         return max(copies, 2 * failed + 1), needs
+    # Lower the needs before adding copies, but never below `SAFE_NEEDS`.
     if store.needs_setting is not None and needs > SAFE_NEEDS:
         room = copies if copies - failed >= SAFE_NEEDS else holders
         needs = min(needs, max(room - failed, SAFE_NEEDS))

@@ -2,6 +2,9 @@
 
 MOM504 reports a stream that is lost or out of reach, and MOM820 a ``durable`` entry whose publishers need a link.
 MOM816 reports a shape for which the file does not decide the streams.
+
+Here an *origin* is a stream to which the publishers write, and a *source* is a stream that copies another. A
+`HeldStream` is a stream with the broker that holds it. A *core* route uses core NATS, without a stream.
 """
 
 from __future__ import annotations
@@ -64,7 +67,10 @@ class StreamFindings:
             yield replace(draft, affected=affected, related=related)
 
     def _is_new(self, key: Hashable, requirement: Requirement, code: str) -> bool:
-        """Count a requirement for the finding with a `key`, and return whether that finding has no text yet."""
+        """Count a requirement for the finding with a `key`, and return whether that finding has no text yet.
+
+        It also records the state of the requirement in the ledger, so call it for every requirement.
+        """
         topic = requirement.topic
         self._topics.setdefault(key, {})[topic.name] = topic
         if code == "MOM816":
