@@ -2,6 +2,10 @@
 
 A *block* is a range of destinations and a range of colours. `momlint.run.workers.recovery_jobs` checks each block and
 merges the reports. A worker reads its own block of Parquet tables. It receives the routes of other tables as arrays.
+
+`with_checked_blocks` runs in the main process, and `check_block` and `check_routes` in a worker. A worker builds no
+finding. It reports the destinations that are *faulty*, or that the rules must *consult*. The main process then loads
+only their routes, and runs the ordinary rules.
 """
 
 from __future__ import annotations
@@ -67,8 +71,10 @@ class _BlockContext(CheckContext):
 
     def __init__(self, topology: Topology, dests: range, colours: range) -> None:
         overlay, entries = build(topology, dests=dests)
+        # The other colours keep their numbers, but lose their failures and deltas.
         for failed in (overlay.failed_link, overlay.failed_broker):
             failed[: colours.start] = failed[colours.stop :] = False
+        # The deltas are sorted by colour, so those of the block form one slice.
         bounds = np.searchsorted(overlay.delta_key, overlay.keys.in_colour(np.array((colours.start, colours.stop)), 0))
         super().__init__(topology, overlay.with_deltas(slice(*bounds)), QueryRunner("graph"), entries)
         self.dests = dests
@@ -98,6 +104,7 @@ def _marked(topology: Topology, dests: range) -> NDArray[np.bool_]:
 
 
 def _report(context: _BlockContext, table: RecoveryTable, request: Request) -> BlockReport:
+    """Run the delivery queries and the scans of one block."""
     topology = context.topology
     required = _deliveries(context, request, required=True)
     asks_unused = bool(topology.topics) and request.selects("MOM306")

@@ -3,6 +3,13 @@
 MOM601   the worst-case latency exceeds ``max_latency_ms``
 MOM602   a message takes more hops than ``max_hops``
 MOM604   a budget holds only because of the way in which momlint breaks a tie between equal paths
+
+A ``context.budget_scope`` has searched the lengths of the routes itself. Without one, the rules measure them in an
+overlay. Either way, ``context.budgeted`` is the context whose overlay holds the paths to report. Its colours beyond the
+declared ones are its own, so a rule switches to it before it names a colour.
+
+``home`` is the brokers of a publisher and a subscriber in normal operation, and ``now`` is their brokers after a
+failover. In arrays, such a pair is packed as ``source * n + dest``.
 """
 
 from __future__ import annotations
@@ -88,6 +95,7 @@ def find_hop_budget_exceeded(context: CheckContext) -> Iterator[Draft]:
         return
     bounds = np.array([_NO_BUDGET if bound is None else bound for bound in allowed], dtype=np.int64)
     if context.budgeted is not context:
+        # The two contexts share only the declared colours, so the other keys would mean different failures.
         lost = lost[context.overlay.keys.colour_of(lost) < max(context.named_colours, 1)]
         context = context.budgeted
     needs = context.failover_needs
@@ -115,6 +123,7 @@ def find_tie_exceeds_budget(context: CheckContext) -> Iterator[Draft]:
     leave_budgets_undecided(context.ask, context.topology, paths.found.unfinished)
     context = context.budgeted
     for budget, longest in sorted(paths.found.worst.items(), key=lambda item: item[0][:2]):
+        # `longest` is the worst of all equally short paths, and `taken` is the one that momlint chooses.
         if longest.length <= longest.limit or not longest.arcs:
             continue
         taken = walk(context.overlay, longest.colour, longest.source, longest.arcs[-1].head)
@@ -225,6 +234,7 @@ def _after_failover(context: CheckContext, pairs: NDArray[np.int64], bound: int)
     known = np.isin(colour, context.all_colours)
     colour, pair = colour[known], pair[known]
     at, to = placed_ends(overlay, colour, source[pair], dest[pair], takeover)
+    # An end is -1 if its broker has failed, and no failover target works.
     is_served = (at >= 0) & (to >= 0)
     home = source[pair[is_served]], dest[pair[is_served]]
     return _longer(context, bound, colour[is_served], (at[is_served], to[is_served]), home)
@@ -357,6 +367,7 @@ def _latency_advice(context: CheckContext, late: LateTopic, ends: tuple[int, int
 def _tie_draft(
     context: CheckContext, model: BudgetModel, budget: Budget, longest: LongPath, taken: MessagePath
 ) -> Draft:
+    """Build the finding for a `longest` path over its budget. A latency is a multiple of ``model.unit``."""
     topology, colour = context.topology, longest.colour
     topic = topology.topics[budget.topic]
     brokers = (longest.source, *(arc.head for arc in longest.arcs))

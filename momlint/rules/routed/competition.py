@@ -1,4 +1,7 @@
-"""Words the findings about subscribers that compete for messages (MOM309)."""
+"""Words the findings about subscribers that compete for messages (MOM309).
+
+`momlint.prove.routed.competition` finds the causes. A `Setting` is the distribution rule of one router.
+"""
 
 from __future__ import annotations
 

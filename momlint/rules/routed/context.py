@@ -2,6 +2,23 @@
 
 `CheckContext` has all searches of `momlint.prove.routed.context.SearchContext`. It adds the root causes of failed
 deliveries, and the related locations that several findings show.
+
+The rules read these attributes most often. Brokers, colours, routes (*rows*) and elements are indices.
+
+    attribute         holds
+    broken            the required deliveries that do not arrive, except in `static_route_failures`
+    cut               the required deliveries that have no path at all
+    causes            the failed deliveries, grouped by the route, hop or broker at fault
+    cutting           the required pairs that each failed link, broker or group disconnects
+    needs             the pairs that each topic requires
+    without_failure   a mask of the colours that describe normal operation
+    keeps             whether the brokers keep their next hops after a failure
+    ask               the runner of the queries, which records the undecided ones
+
+A *delivery* is a message from a source to a destination in one colour. With n brokers, its *key* is
+``(colour * n + dest) * n + source``. A *pair* has no colour, and is packed as ``source * n + dest``.
+
+Most rules start with `is_whole`, and report nothing if a section that they read has an input error.
 """
 
 from __future__ import annotations
@@ -123,6 +140,7 @@ class CheckContext(SearchContext):
         return []
 
     def _critical(self, failed: Sequence[str]) -> list[RelatedDraft]:
+        """Return where the links and brokers with the ids in `failed` are declared."""
         if not failed:
             return []
         links = [(f"link `{link.id}`", link.place) for link in self.topology.links if link.id in failed]

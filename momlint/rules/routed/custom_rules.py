@@ -7,6 +7,11 @@
 
 `chosen` selects the routes that a rule covers, and `derive_context` restricts the topology to them. Each check then
 reuses built-in rules or queries, and rewords their findings. ``hops-within`` is the shortest example.
+
+A ``policy`` is a custom rule, and ``restricted`` is the context with only its routes. ``outside`` marks the brokers
+that ``stays-within`` does not allow. ``promise`` is the ``tolerate`` that ``survives`` requires, and ``requirement`` is
+its description. A fault *needs a tie* if it occurs only when a broker chooses another equally short path than momlint
+does.
 """
 
 from __future__ import annotations
@@ -72,6 +77,7 @@ def find_too_many_hops(policy: CustomRule, context: CheckContext) -> Iterator[Dr
     topics = chosen(policy, context)
     if topics is None:
         return
+    # A topology without topics requires every pair of brokers.
     topics = topics or required_topics(context.topology)
     if policy.between_sites:
         topics = [part for topic in topics for part in _between_sites(context.topology, topic)]
@@ -176,6 +182,7 @@ def _exceeded_budgets(policy: CustomRule, restricted: CheckContext) -> list[Draf
     drafts = [*budgets.find_hop_budget_exceeded(restricted), *budgets.find_tie_exceeds_budget(restricted)]
     if find_unsafe_uplink.checks_uplinks(restricted):
         drafts += UplinkFindings(restricted, restricted.model).overruns()
+    # Replace the new items of the shared list with one for each reason, under the subject of the policy.
     undecided[earlier:] = dict.fromkeys((_subject(policy), reason) for _, reason in undecided[earlier:])
     return drafts
 
@@ -238,6 +245,7 @@ def _between_sites(topology: Topology, topic: Topic) -> Iterator[Topic]:
         site = topology.brokers[broker].site
         return broker if site is None and broker in split else site
 
+    # The publishers at sites without a subscriber share the key None, because they keep every subscriber.
     subscribing_sites = set(map(site_of, topic.subscribers))
     publishers_at: dict[Hashable, list[int]] = {}
     for broker in topic.publishers:
@@ -275,6 +283,7 @@ def _paths_outside(choices: Choices, is_outside: list[bool]) -> list[tuple[int, 
         if is_outside[broker]:
             break
         path_to.setdefault(own[position + 1], own[: position + 2])
+    # Search breadth first over the other choices. A path ends at its first disallowed broker.
     waiting = list(path_to)
     for broker in waiting:
         if is_outside[broker]:
@@ -295,7 +304,10 @@ class _Client(NamedTuple):
 
 
 class _Arrivals(NamedTuple):
-    """Paths that reach a disallowed broker (int64 arrays). `now` and `home` are the pair after and before failover."""
+    """Paths that reach a disallowed broker (int64 arrays, one item for each path).
+
+    `now` and `home` are the pair after and before failover, packed as ``source * n + dest``.
+    """
 
     broker: NDArray[np.int64]
     colour: NDArray[np.int64]
@@ -334,6 +346,7 @@ def _without_failover(policy: CustomRule, restricted: CheckContext, outside: NDA
     """Return the paths between allowed brokers that cross a disallowed broker, without failover."""
     overlay = restricted.overlay
     inside = ~outside[overlay.pair_source] & ~outside[overlay.pair_dest]
+    # `_other_paths_by_broker` follows these messages over each uplink.
     inside &= ~restricted.follows_hubs(overlay.pair_source, overlay.pair_dest)
     question = RoutingQuery("arrive", overlay.pair_source[inside], overlay.pair_dest[inside], restricted.all_colours)
     if not len(question.sources) or not len(question.colours):
@@ -344,6 +357,7 @@ def _without_failover(policy: CustomRule, restricted: CheckContext, outside: NDA
         return _NONE
     colour, dest, source = overlay.keys.split(verdict.failing)
     first = first_outside(overlay, colour, source, dest, outside)
+    # A message that meets no disallowed broker must be lost in the real overlay too. Otherwise the engine is wrong.
     lost = np.flatnonzero(first < 0)
     if (measure(overlay, colour[lost], source[lost], dest[lost]) != NEVER).any():
         raise ReplayError(phrase("rule-witness-not-replayed", code=policy.code))
@@ -362,10 +376,11 @@ def _after_failover(restricted: CheckContext, outside: NDArray[np.bool_]) -> _Ar
     known = np.isin(colour, restricted.all_colours) & ~outside[source[pair]] & ~outside[dest[pair]]
     colour, pair = colour[known], pair[known]
     at, to = (ends.astype(np.int64) for ends in placed_ends(overlay, colour, source[pair], dest[pair], takeover))
+    # An end is -1 if its broker has failed, and no failover target works.
     is_served = (at >= 0) & (to >= 0)
     colour, pair, at, to = colour[is_served], pair[is_served], at[is_served], to[is_served]
     first = first_outside(overlay, colour, at, to, outside)
-    first[restricted.follows_hubs(at, to)] = -1  # `_over_other_paths` follows these messages.
+    first[restricted.follows_hubs(at, to)] = -1  # `_other_paths_by_broker` follows these messages.
     # A subscriber that fails over to a disallowed broker is a violation even if no message arrives.
     first = np.where((first < 0) & outside[to], to, first)
     reaching = np.flatnonzero(first >= 0)
@@ -393,6 +408,7 @@ def first_outside(
     overlay = with_routes(overlay, dest, source, colour)
     first = np.full(source.size, -1, np.int64)
     network = NeighbourHops.of(overlay)
+    # `going` holds the indices of the messages that still move, and `loc` their current brokers.
     going, loc = np.arange(source.size), source.astype(np.int64)
     for _ in range(overlay.n):  # after n hops, a path only revisits brokers
         is_outside = outside[loc]
@@ -542,6 +558,7 @@ def _disconnections(
     reported = np.zeros(len(all_pairs), np.bool_)
     for failed in (*single_failures, *combined_failures):
         cut = cutting.pairs(failed)
+        # `cut`, `new` and `reported` are masks over `all_pairs`.
         new = pairs_of_unreported_topics(restricted, all_pairs, reported) & cut
         reported |= cut
         if not new.any():

@@ -19,6 +19,9 @@ one kind of cause:
     MOM303   a broker drops a message before it reaches its destination
     MOM304   the next hop of a route is not linked to its broker
     MOM309   a topic has several subscribers, but a router gives each message to only one of them
+
+A *key* is a failed delivery, and a *row* is the index of a configured route (see `context`). The linter calls a draft's
+``without`` to rebuild it, if another finding already reports a part of it (see `subjects`).
 """
 
 from __future__ import annotations
@@ -89,12 +92,14 @@ def find_unreachable_subscriber(context: CheckContext) -> Iterator[Draft]:
 
 def find_forwarding_loop(context: CheckContext) -> Iterator[Draft]:
     """Yield one finding per looping route, located at the route that moves the message no closer."""
+    # The routes that a finding has named, so that `_other_loops` skips their cycles.
     reported: set[int] = set()
     for cause in context.causes.needed:
         if cause.kind != "loop":
             continue
         route = FaultyRoute(context, cause, "loop")
         reported.update((route.row, *(other for entry in cause.entries for _, other in entry.rivals)))
+        # The last route of the path returns the message to a broker that it has visited.
         closing = route.walk.rows[-1]
         related = []
         if closing != route.row and context.has_row(closing):
@@ -133,6 +138,7 @@ def find_black_hole(context: CheckContext) -> Iterator[Draft]:
         if cause.kind == "black-hole":
             yield _wrong_route(context, cause)
         elif cause.kind == "failed-hop":
+            # A recovery route that is also a black hole already has a MOM303 from the branch above.
             ends = {other.kind for other in context.causes.of_rows[cause.subject[0]]}
             if not recovery:
                 yield _failed_static_route(context, cause)
@@ -260,6 +266,7 @@ def _missing_routes(context: CheckContext, cause: RoutingCause, parts: Iterable[
         data: Data = {"broker": broker}
     else:
         at, to = context.name(cause.entries[0].location), context.name(cause.entries[0].hop)
+        # Whether the brokers at both ends of the link lack routes over it.
         both = {entry.location for entry in cause.entries} == set(cause.subject)
         names = destinations(context, cause)
         if both:
@@ -295,7 +302,8 @@ def _missing_routes(context: CheckContext, cause: RoutingCause, parts: Iterable[
 def _other_loops(context: CheckContext, reported: set[int]) -> dict[int, list[int]]:
     """Group the looping deliveries that have no path, or whose brokers keep their next hops, by a route of the cycle.
 
-    The rules about delivery report these only for the service levels that tolerate the failure.
+    `Causes` leaves these out. The rules about delivery report them only for the service levels that tolerate the
+    failure. Return the keys by row, without the cycles that have a `reported` row.
     """
     overlay = context.overlay
     keys_by_row: dict[int, list[int]] = defaultdict(list)
@@ -315,6 +323,7 @@ def _other_loops(context: CheckContext, reported: set[int]) -> dict[int, list[in
 
 
 def _other_loop(context: CheckContext, row: int, keys: list[int]) -> Draft:
+    """Build the finding for one group of `_other_loops`."""
     lost = np.array(sorted(keys), np.int64)
     witness, path = context.witness(lost)
     at, to = context.names(context.row_hop(row))
@@ -371,6 +380,7 @@ def _not_neighbour_draft(context: CheckContext, cause: RoutingCause) -> Draft:
         # This is the first route over the hop, and it may be unused by any topic.
         message = phrase("hop-not-linked", broker=at, to=to)
         fix = f"declare a link between `{at}` and `{to}`, or use a neighbour of `{at}` as next hop"
+    # If the link exists, the hop is unusable because its next hop has `transit: false`.
     if context.causes.is_adjacent(location, via):
         message = phrase("hop-without-transit", broker=at, to=to)
         fix = f"use a transit neighbour of `{at}` as next hop, or set `transit: true` on `{to}`"
@@ -415,6 +425,7 @@ def _unreported_pairs(
 
 
 def _unreachable_draft(context: CheckContext, keys: NDArray[np.int64]) -> Draft:
+    """Build the finding for some deliveries without a path. It shows the first of their pairs."""
     keys_of = context.overlay.keys
     pairs = context.pairs_of(keys)
     affected = context.affected(keys)

@@ -2,6 +2,10 @@
 
 MOM409   some clients have no working failover target
 MOM205   an item of ``failures.unprotected`` exempts no route
+
+With ``takeover: {a: b}``, the clients of ``a`` move to ``b`` when ``a`` fails. ``a`` is their *home*, and ``b`` is
+their *target*. A *split* entry has separate targets for the two *roles*, publishers and subscribers. A *noun* names the
+clients that move together: one role, or all of them. Brokers and colours are indices.
 """
 
 from __future__ import annotations
@@ -42,6 +46,7 @@ def find_bad_takeover(context: CheckContext) -> Iterator[Draft]:
     When a broker fails, its clients move to its first live failover target. If all targets have failed too, the clients
     are down (see `placed`).
     """
+    # A context with `checks_only_loops` reports only loops. The service levels report the other faults.
     if not context.topology.takeover:
         if not context.checks_only_loops:
             yield from _lost_with_zone(context.topology)
@@ -106,6 +111,7 @@ def _fails_with_targets(context: CheckContext) -> Iterator[Draft]:
     losses = ClientLosses(context.topology)
     for failed, clients, named in _target_lists(context):
         targets = [target for target in named if target != failed]
+        # `_targets_itself` reports an entry without another target, and each level checks only its own clients.
         if not targets or failed in context.other_clients or losses.is_accepted((failed, *targets)):
             continue
         down = context.overlay.failed_broker[context.all_colours]
@@ -152,6 +158,7 @@ def _without_target(context: CheckContext) -> Iterator[Draft]:
     if topology.tolerate is not None:
         elements = context.cutting.elements
         may_fail[sorted(elements.kills(elements.within(topology.tolerate))[1])] = True
+    # Without topics, every broker has clients.
     clients = np.full(context.overlay.n, not len(topology.topics), np.bool_)
     for topic in topology.topics:
         clients[[*topic.publishers, *topic.subscribers]] = True
@@ -173,6 +180,7 @@ def _without_target(context: CheckContext) -> Iterator[Draft]:
         element = _tolerated_element(topology, lost[0])
         when = f"`tolerate` lets {element} fail"
     neighbours = context.overlay.arc_head[context.overlay.arc_tail == lost[0]].tolist()
+    # Suggest a neighbour that works in each colour in which the broker fails.
     standby = next((context.name(broker) for broker in neighbours if not down[first, broker].any()), "BROKER")
     yield Draft(
         "MOM409",
@@ -188,7 +196,10 @@ def _without_target(context: CheckContext) -> Iterator[Draft]:
 
 
 def _how_to_accept(topology: Topology, lost: list[int]) -> str:
-    """Advise ``among`` if only the ``brokers`` of ``tolerate`` stop the brokers that lack a failover target."""
+    """Return the advice on how to accept that the brokers in `lost` have no failover target.
+
+    ``among`` helps only if no colour or tolerated group stops them.
+    """
     cases = topology.tolerate.cases if topology.tolerate else ()
     failing = {broker for colour in topology.colours for broker in colour.failed_brokers}
     for number, group in enumerate(topology.groups):
@@ -224,6 +235,7 @@ def _unreachable_after_failover(context: CheckContext) -> Iterator[Draft]:
     if not context.is_whole("brokers", "links", "routing.tables", "failures.recovery"):
         return
     takeover = context.topology.takeover
+    # The lost pairs, by the failed broker and the noun of its clients.
     by_entry: dict[tuple[int, str], list[_Lost]] = {}
     for lost in _lost(context):
         if context.checks_only_loops and walk(context.overlay, lost.colour, *lost.now).end != "looped":
@@ -236,7 +248,7 @@ def _unreachable_after_failover(context: CheckContext) -> Iterator[Draft]:
 
 
 def _blamed_end(context: CheckContext, lost: _Lost) -> int:
-    """Return the position of the first end of a pair whose broker has failed."""
+    """Return 0 if the publisher's home has failed, and otherwise 1 for the subscriber's. This also indexes `ROLES`."""
     return 0 if context.overlay.failed_broker[lost.colour, lost.home[0]] else 1
 
 
@@ -349,6 +361,10 @@ def _all_entries(topology: Topology) -> Iterator[Draft]:
 
 
 def _idle_in(context: CheckContext) -> Iterator[Draft]:
+    """Yield a finding for each item of ``unprotected`` that one service level does not need.
+
+    An item is needed if a tolerated failure cuts a route of its brokers, at home or after a failover.
+    """
     topology, overlay, cutting = context.topology, context.overlay, context.cutting
     tolerate = topology.tolerate
     if tolerate is None or topology.incomplete or context.ask.undecided:

@@ -6,7 +6,9 @@
     MOM506   a failure scenario leaves no path between a working publisher and a working subscriber
     MOM510   a tolerated failure cuts a route with an unprotected end, and does not cut that end off
 
-`momlint.prove.routed.tolerance` searches for these failures, and defines the terms.
+`momlint.prove.routed.tolerance` searches for these failures. A failure, ``failed``, is a tuple of element ids.
+``context.cutting`` says which required pairs it disconnects, as a mask with one value for each pair. ``promise`` is the
+``tolerate`` that must hold. An *unprotected* end is a broker that ``failures.unprotected`` lists.
 """
 
 from __future__ import annotations
@@ -138,6 +140,7 @@ def find_empty_scenario(context: CheckContext) -> Iterator[Draft]:
     for index in empty:
         colour = topology.colours[index]
         failed = set(colour.failed_brokers)
+        # The failed brokers whose publishers or subscribers have no working failover target.
         stranded = [
             broker
             for broker in colour.failed_brokers
@@ -152,7 +155,7 @@ def find_empty_scenario(context: CheckContext) -> Iterator[Draft]:
 
 
 def find_scenario_cuts_off_broker(context: CheckContext) -> Iterator[Draft]:
-    """Yield one finding for each such colour, unless ``plan`` has added it.
+    """Yield one finding for each colour that disconnects two working clients, unless ``plan`` has added it.
 
     MOM502 reports a colour that ``tolerate`` covers, and MOM301 a route that has no path in normal operation.
     """
@@ -170,8 +173,9 @@ def find_scenario_cuts_off_broker(context: CheckContext) -> Iterator[Draft]:
 
 
 def find_cut_beyond_uplink(context: CheckContext) -> Iterator[Draft]:
-    """Yield one finding for all such failures. It shows the first that cuts no protected route.
+    """Yield one finding for all failures that cut a route with an unprotected end, and do not exempt it.
 
+    The finding shows the first failure that cuts no protected route, if there is one.
     `momlint.prove.exemptions` states the rule. The searches of MOM502 and MOM409 find the cuts.
     """
     topology, cutting = context.topology, context.cutting
@@ -204,6 +208,7 @@ def _place(context: CheckContext) -> Place:
 
 
 def _requiring_key(context: CheckContext, tolerate: Tolerate, failed: tuple[int, ...]) -> Place | None:
+    """Return the location of the key in ``tolerate`` that covers a failure."""
     elements = context.cutting.elements
     return tolerate.place_requiring([(elements.kind(element), elements.index(element)) for element in failed])
 
@@ -229,6 +234,7 @@ def _single_failures(context: CheckContext, tolerate: Tolerate) -> Iterator[Draf
 
 def _combined_failures(context: CheckContext, tolerate: Tolerate) -> Iterator[Draft]:
     """Report the smallest combination of failures that disconnects further pairs, and count the other ones."""
+    # If the search adds an undecided query, it may have missed a smaller combination.
     undecided = len(context.ask.undecided)
     combinations = disconnecting_combinations(context, tolerate)
     if not combinations:
@@ -302,9 +308,11 @@ def static_route_failures(
         return
     keys = context.overlay.keys
     lost = None if promise is None else broken_static_routes(context, promise)
+    # `lost` holds the pairs that tolerated failures break, and `of_colours` the keys that the colours break.
     of_colours = context.static_route_failures if beyond_promise else context.static_route_failures[:0]
     colours = distinct(keys.colour_of(of_colours))
     pairs = context.causes.required_pairs(of_colours)
+    # The declared colours come before those that momlint adds.
     named = int(np.count_nonzero(colours < context.named_colours))
     if lost is None or not lost.pair.size:
         if named:

@@ -38,7 +38,7 @@ _CHECKS: Final = budgets.find_latency_budget_exceeded, budgets.find_tie_exceeds_
 
 
 def find_budget_without_latencies(context: CheckContext) -> Iterator[Draft]:
-    """Yield one finding for all such topics, at the first limit."""
+    """Yield one finding for all topics whose routes may take a link without a latency, at the first limit."""
     topology = context.topology
     timed = [topic for topic in topology.topics if topic.has_latency_budget]
     unstated = _unstated_hops(topology.links) if timed else {}
@@ -98,7 +98,8 @@ def _relays(
     if not marked:
         return
 
-    # Each hop into such a broker is marked. The last hop to a subscriber is allowed.
+    # Each hop into such a broker is marked. A subscriber on one is no relay, so its limit allows one marked hop.
+    # Each probe is named by its position, because one topic may need two. `names` leads back to the topic.
     probes: list[Topic] = []
     names = {}
     for topic in (topic.with_wildcard_subscribers() for level in levels for topic in level.topics):

@@ -4,9 +4,11 @@ The ``states_of_`` functions decide whether each entry of ``topics`` is violated
 not show that, because they give only examples. One wrong route may break ten topics, and its finding names one. These
 functions yield the states of all ten. `momlint.prove.conclusions` adds them up for the report.
 
-`confirm_delivery` asks the solver to derive a proof of delivery from the topology, and otherwise records what it took
-as given. The solver's answers to the rules' queries rest on the overlay, which the graph engine's side has built. They
-cannot reveal a bug in healing, failover or a reduction.
+The solver answers the rules' queries on the overlay, whose next hops momlint has computed. Those answers cannot reveal
+a bug in rerouting, failover or a reduction. `confirm_delivery` therefore asks the solver to *derive* delivery from the
+topology itself. If that does not finish, it records the work that the solver took as given, or *trusted*.
+
+A *level* is the context of one service level. An *engine use* says how much the solver did for one property.
 """
 
 from __future__ import annotations
@@ -77,13 +79,14 @@ def proof_of(
     is_checked = _is_delivery_checked(levels)
     scopes = level_scopes(topology)
     has_tolerance = bool(_tolerant(levels)) if scopes else topology.tolerate is not None
-    # The requirements come first, because an undecided recovery protocol leaves them decided.
+    # Build the ledger before `adopt_convergence`, so that an undecided protocol leaves the requirements decided.
     ledger = (conclusions + _undecided_entries(ask, conclusions)).ledger()
     bounds = _protocol_bounds(context)
     if context.settling is not None and context.settling.skip_reason() is None:
         ask.adopt_convergence(context.settling)
     checked = conclusions.of(Checked)
     assumed = [condition for part in conclusions.of(Assumed) for condition in part.conditions]
+    # `estates` counts the topologies whose delivery was checked, and a *promise* is a `tolerate`.
     proof = Proof(
         estates=int(is_checked),
         with_colours=int(is_checked and topology.colours_declared),
@@ -143,16 +146,19 @@ def confirm_delivery(levels: Sequence[CheckContext], silent: Set[str]) -> None:
         for context in levels:
             ask.engine_uses[Property.BUDGETS] = ask.engine_uses[Property.BUDGETS].trusting(*_budget_reductions(context))
     trusted = [work for context in levels for work in _work_in_overlay(context)]
+    # There is nothing to add if the overlay only restates the topology, or if the solver has not run.
     if not trusted or all(engine_use.solver is SolverCheck.NONE for engine_use in ask.engine_uses.values()):
         return
     is_proved = all(_is_proved(context, silent) for context in levels)
     is_derived = is_proved and _confirm_levels(levels)
     for name, engine_use in ask.engine_uses.items():
         if name in _DELIVERY and not is_derived and is_proved and all(map(_has_checked_cases, levels)):
+            # The solver has not derived delivery, but it has checked a complete proof by cases.
             ask.engine_uses[name] = engine_use._replace(solver=SolverCheck.WITNESS, trusted=())
         elif name in _DELIVERY and not is_derived:
             ask.engine_uses[name] = engine_use.trusting(*trusted)
         elif name in _DELIVERY and engine_use.solver is SolverCheck.WITNESS:
+            # The solver's own search replaces its check of a witness.
             ask.engine_uses[name] = engine_use._replace(solver=SolverCheck.SEARCH, trusted=())
         elif name is Property.SPECIFICATIONS and Trusted.PATHS in trusted:
             ask.engine_uses[name] = engine_use.trusting(Trusted.PATHS)
@@ -247,9 +253,11 @@ def _has_checked_cases(context: CheckContext) -> bool:
         return False
     if topology.tolerate is None or topology.colours_declared or context.needs_each_uplink:
         return False
+    # The levels share one runner. A claim belongs to this level if it has the very same list of topics.
     claims = [claim for claim in context.ask.checked_claims if claim.topology.topics is topology.topics]
     checked = {claim.moved for claim in claims if claim.topology.tolerate == topology.tolerate}
     may_move = topology.takeover and (topology.tolerate.brokers or topology.tolerate.groups)
+    # A claim covers the failures that move nobody, the publishers or the subscribers. Each possible kind needs one.
     return checked >= {"nobody", *(ROLES if may_move else ())}
 
 
@@ -270,6 +278,7 @@ def _work_in_overlay(context: CheckContext) -> Iterator[Trusted]:
 
 
 def _budget_reductions(context: CheckContext) -> Iterator[Trusted]:
+    """Yield the reductions that the search of the budgets has used, and that the solver took as given."""
     scope = context.budget_scope
     if scope is not None and scope.search.twins.is_used:
         yield Trusted.REDUCED_NETWORK
@@ -295,10 +304,8 @@ def _is_proved(context: CheckContext, silent: Set[str]) -> bool:
 
 
 def _confirm_levels(levels: Sequence[CheckContext]) -> bool:
-    """Let the solver search each level by itself, and return whether it finishes. A fault is a disagreement.
-
-    One search may settle many levels.
-    """
+    """Let the solver search each level by itself, and return whether it finishes. A fault is a disagreement."""
+    # The levels that share their queries, and tolerate some failure. One search may prove them all.
     tolerant = []
     for level in levels:
         tolerate = level.topology.tolerate
@@ -332,6 +339,7 @@ def _derives_together(levels: Sequence[CheckContext]) -> bool:
 
 def _delivery_fault(context: CheckContext) -> str | QueryUndecided | None:
     """Return the fault that the solver finds in its own search of a level, or None if it finds none."""
+    # Each item is a broker with its failover targets. The solver also proves that they never all fail together.
     standbys = []
     for broker, entry in context.topology.takeover.items():
         for _, targets in entry.by_noun():
@@ -435,6 +443,7 @@ def _lost_messages(context: CheckContext) -> Iterator[Violated]:
         return
     if len(context.broken):
         rules = _RULE_IN_RECOVERY if context.rows_are_recovery else _RULE_OF_CAUSE
+        # The keys of the failed deliveries, by the rule that reports them.
         lost: dict[str, list[int]] = {"MOM301": context.cut_without_failure.tolist(), "MOM303": []}
         for cause in context.causes.needed:
             lost.setdefault(rules.get(cause.kind, "MOM303"), []).extend(cause.keys)

@@ -13,6 +13,10 @@
 
 `momlint.prove.routed.recovery_faults` searches the tables. The findings report routes, and list any lost deliveries in
 `Affected`.
+
+In the code, ``facts`` is the result of that search, and a *row* is the index of a route in ``facts.table``. A row sends
+the messages at ``broker`` for the destination ``to`` to the next hop ``via``. A key packs a colour, a destination and a
+broker. That broker holds the faulty entry in ``fault.keys``, and is the source in a failed delivery.
 """
 
 from __future__ import annotations
@@ -116,7 +120,7 @@ def find_route_uses_failed_element(context: CheckContext) -> Iterator[Draft]:
     if facts is None or not context.is_whole("brokers", "links"):
         return
     overlay = context.overlay
-    lost: dict[int, list[int]] = {}
+    lost: dict[int, list[int]] = {}  # route -> the keys of the required deliveries that stop at its failed hop
     for cause in context.causes.needed:
         if cause.kind == "failed-hop":
             lost.setdefault(cause.subject[0], []).extend(cause.keys)
@@ -291,6 +295,7 @@ def find_redundant_entry(context: CheckContext) -> Iterator[Draft]:
     if facts is None or not context.is_whole("brokers", "links", "failures.recovery"):
         return
     table = facts.table
+    # `entries.idle` lists the routes that set no entry. `facts.idle` lists those with an unreachable destination.
     for row in facts.entries.idle.tolist():
         broker, to = context.name(int(table.broker[row])), context.name(int(table.to[row]))
         reason = "the destination is the broker itself" if broker == to else "the route lists no failure scenario"
@@ -430,6 +435,7 @@ def _failures_without_scenario(
     lacking = [failure for failure in wanted if failure not in declared and (has_rows or any(failure))]
     if not lacking:
         return None
+    # The failures that `wanted` leaves out are counted as lacking a colour.
     rest = max(0, number - MAX_COLOURS - 1)
     names = tuple(context.failure_words(*failure) for failure in lacking[:DATA])
     total = len(lacking) + rest
@@ -505,6 +511,8 @@ def transient_loops(context: CheckContext) -> LoopSummary:
     if overlay.routed is not None:
         if not overlay.heals and not overlay.delta_key.size:
             return LoopSummary.joined([])  # No broker changes a next hop.
+        # A partial overlay lacks next hops. Prefer small subnetworks or the result of the workers to computing them
+        # all.
         if (relays := few_relays(overlay)) is not None:
             return LoopSummary.joined([_loops_in(context, part) for part in subnetworks(overlay, relays)])
         if context.by_destination is not None:
@@ -549,6 +557,7 @@ class _Explained:
 
     def __init__(self, context: CheckContext) -> None:
         self.context = context
+        #: The result for each set of reported hops. Every unusable route asks for the same one.
         self._known: dict[tuple[tuple[int, int], ...], NDArray[np.int64]] = {}
 
     def by(self, is_reported: Callable[[Subject], bool]) -> NDArray[np.int64]:

@@ -7,7 +7,15 @@ the entry of b, although a is on the loop too.
 `Causes` then groups the entries. Those that share a broken hop form one cause. If every hop at a broker is broken, the
 broker is the cause. The rules turn causes into findings.
 
-A *key* is a failed delivery, packed as ``(colour * n + dest) * n + source``.
+An *entry* is the next hop of one broker towards one destination, and a *row* is the index of the configured route that
+sets it. A *key* is a failed delivery, packed as ``(colour * n + dest) * n + source``. A fault is *latent* if no topic
+needs the deliveries that it breaks. A *column* is the entries of all brokers for one colour and destination.
+
+`blame` uses three methods, of which the last two only save time:
+
+- `_blame_column` follows each message of a column, and can find every kind of fault.
+- `_at_missing` follows all messages of a colour at once, and finds only missing entries.
+- `_repeated` and `_repeated_missing` copy the faults of normal operation to the colours that fail in the same way.
 """
 
 from __future__ import annotations
@@ -150,6 +158,7 @@ class Causes:
         # A disconnected pair has no correct entry, and MOM301, MOM501 or MOM502 reports it. The exception is an entry
         # over a missing link, if adding the link would connect the pair.
         cut = context.cut if len(context.broken) else np.empty(0, np.int64)
+        # No entry is to blame if every failed delivery lacks a path, and no configured route can name a missing link.
         if not context.has_rows and np.isin(context.broken, cut).all():
             return [], set()
         broken = context.broken
@@ -166,6 +175,7 @@ class Causes:
         unlinked = [blamed for blamed in all_blamed if blamed.entry.fault == "not-neighbour"]
         keys = np.array(sorted(key for blamed in unlinked for key in blamed.keys), np.int64)
         hops = sorted({(blamed.entry.location, blamed.entry.hop) for blamed in unlinked})
+        # The deliveries that would have no path even with the missing links. No entry is to blame for them.
         lost = set(cut.tolist()) - set(self.joined_by_links(keys[among(keys, cut)], hops).tolist())
         for blamed in all_blamed:
             blamed.keys = [key for key in blamed.keys if key not in lost]
@@ -178,6 +188,7 @@ class Causes:
         Each delivery is encoded as ``(colour * n + dest) * n + source``.
         """
         overlay = self.context.overlay
+        # Give each hop a new link that never fails, with an arc in each direction. An overlay needs its arcs sorted.
         ends = np.array(hops, np.int32).reshape(-1, 2)
         tail, head = np.concatenate([ends, ends[:, ::-1]]).T
         link = np.tile(overlay.links + np.arange(len(hops), dtype=np.int32), 2)
@@ -246,6 +257,7 @@ class Causes:
         n = context.overlay.n
         table = context.recovery_table
         transit = context.overlay.transit
+        # `stub` marks the brokers with `transit: false`. `wrong` gets (row, broker, next hop, one destination).
         stub = np.zeros(n, np.bool_) if transit is None else ~transit
         if table is not None:
             is_unusable = (self._hops.index[table.broker, table.via] < 0) | (stub[table.via] & (table.via != table.to))
@@ -315,7 +327,7 @@ class Causes:
 
     @cached_property
     def after_failover(self) -> Undelivered:
-        """Return the moved pairs that lose delivery."""
+        """Return the pairs that lose delivery once a failover has moved their clients."""
         from momlint.prove.routed.failure_impact import undelivered_after_failover
 
         return undelivered_after_failover(self.context)
@@ -337,7 +349,7 @@ class Causes:
     # -- testing single hops -----------------------------------------------------------------------------------------
 
     def hop_is_broken(self, at: int, to: int) -> bool:
-        """Return whether a message from `at` fails to reach `to` in one hop."""
+        """Return whether a message from `at` fails to reach `to` in one hop, in normal operation."""
         overlay = self.context.overlay
         colour = int(np.argmax(self.context.without_failure))
         path = walk(overlay, colour, at, to)
@@ -346,14 +358,15 @@ class Causes:
     def every_hop_is_broken(self, kind: Kind, broker: int, *, out: bool) -> bool:
         """Return whether all outgoing (or incoming) hops of a broker have the same kind of fault.
 
-        Either the broker has no link in that direction, or every hop has a link that no route uses.
+        For ``not-neighbour``, the broker has no link in that direction. For ``missing``, each of its hops in that
+        direction has a link, and `hop_is_broken` holds for it.
         """
         overlay = self.context.overlay
         brokers = np.arange(overlay.n)
         linked = (self._hops.index[broker, brokers] if out else self._hops.index[brokers, broker]) >= 0
         if kind == "not-neighbour":
             return not linked.any()
-        base = overlay.base[overlay.destinations]  # Any entry that this lacks uses a link.
+        base = overlay.base[overlay.destinations]  # The entries that a partial overlay omits all use a link.
         used = base[:, broker] if out else np.nonzero(base == broker)[1]
         joined = linked.copy()
         joined[distinct(used[used != NO_HOP])] = True
@@ -480,6 +493,7 @@ def _ensure_cause(groups: dict[_Group, RoutingCause], entry: TableEntry) -> Rout
         kind = "failed-hop"
     else:
         kind = "loop" if entry.end == "loop" else "black-hole"
+    # Sorting gives both directions of a hop the same cause.
     group: _Group = (kind, tuple(sorted(subject)))
     if group not in groups:
         groups[group] = RoutingCause(kind, scope, subject)
@@ -488,7 +502,7 @@ def _ensure_cause(groups: dict[_Group, RoutingCause], entry: TableEntry) -> Rout
 
 @dataclass(slots=True)
 class Blamed:
-    """A faulty routing entry and the deliveries that it breaks, encoded as in `Refuted.failing`."""
+    """A faulty routing entry and the keys of the deliveries that it breaks."""
 
     entry: TableEntry
     keys: list[int] = field(default_factory=list)
@@ -497,8 +511,9 @@ class Blamed:
 class Columns:
     """Computes next hops, live hops and distances on demand, for one colour at a time.
 
-    It keeps the paths of only one colour, so callers should iterate colour by colour. Solving all
-    destinations together is cheaper than solving each alone. For a few destinations, it uses `Towards`.
+    Call `enter` before `towards` or `of`. It keeps the paths of only one colour, so callers should iterate colour by
+    colour. Solving all destinations together is cheaper than solving each alone, unless they are few. In array shapes,
+    D counts the given destinations and N the brokers.
     """
 
     def __init__(self, overlay: Overlay) -> None:
@@ -506,7 +521,7 @@ class Columns:
         self.hops = NeighbourHops.of(overlay)
         self._towards = Towards(overlay)
         self._colour = -1
-        #: Whether each of `hops` works. The last value is for brokers that are not neighbours.
+        #: Whether each of `hops` works. The extra last value stays false, for the index -1 of a non-neighbour.
         self._is_live = np.zeros(self.hops.tail.size + 1, np.bool_)
         #: The cache of `towards`: the destinations, their distances and their next hops.
         self._some: tuple[NDArray[np.int64], NDArray[Any], NDArray[np.int32]] | None = None
@@ -518,6 +533,7 @@ class Columns:
         overlay = self.overlay
         self._colour = colour
         self._some = None
+        # A hop works if any of its parallel arcs does.
         self._is_live[:-1] = np.logical_or.reduceat(live_arcs(overlay, colour), self.hops.start[:-1])
 
     def towards(self, dests: NDArray[np.int64]) -> tuple[NDArray[Any], NDArray[np.int32]]:
@@ -575,6 +591,7 @@ def blame(overlay: Overlay, failing: NDArray[np.int64]) -> list[Blamed]:
         overlay = with_routes(overlay, keys.dest_of(failing), keys.loc_of(failing), keys.colour_of(failing))
     columns = Columns(overlay)
     normal, is_repeat = _repeats_of_normal(columns, failing)
+    # For each destination, the colours that get a copy of its faults in normal operation.
     repeating_colours: defaultdict[int, list[int]] = defaultdict(list)
     for column in distinct(keys.column_of(failing[is_repeat])).tolist():
         colour, dest = keys.split_column(column)
@@ -597,6 +614,7 @@ def blame(overlay: Overlay, failing: NDArray[np.int64]) -> list[Blamed]:
             sources = keys.loc_of(rest[start:end]).tolist()
             in_column = _blame_column(columns, colour, dest, sources)
             for blamed in in_column:
+                # `_blame_column` lists sources. Turn them into keys.
                 blamed.keys = [keys.in_column(group, source) for source in blamed.keys]
             result.extend(in_column)
             if colour == normal:
@@ -612,6 +630,7 @@ def _repeats_of_normal(columns: Columns, failing: NDArray[np.int64]) -> tuple[in
     normal = int(np.argmin(has_failure))
     colour, dest, _ = overlay.keys.split(failing)
     dests = distinct(dest[colour == normal])
+    # Nothing can repeat if no colour is normal, if nothing fails in it, or if only one colour has failed deliveries.
     if has_failure[normal] or not dests.size or colour[0] == colour[-1]:
         return None, np.zeros(failing.size, np.bool_)
     columns.enter(normal)
@@ -625,6 +644,7 @@ def _repeated(overlay: Overlay, in_column: Sequence[Blamed], colours: Sequence[i
     for blamed in in_column:
         first, *same = astuple(blamed.entry)
         for colour in colours:
+            # The same delivery in the next colour has a key that is `cells` higher.
             shift = (colour - first) * overlay.keys.cells
             yield Blamed(TableEntry(colour, *same), [key + shift for key in blamed.keys])
 
@@ -667,8 +687,9 @@ def _at_missing(columns: Columns, failing: NDArray[np.int64]) -> tuple[NDArray[n
         none = np.zeros(0, np.int32)
         return np.zeros(failing.size, np.bool_), _MissingEntries(failing[:0], none, none)
     dest_index = np.arange(dests.size)[:, None]
+    # A message without a live hop stays where it is.
     to = np.where(live, next_hops, at)
-    #: True if an entry on the path so far makes no progress. Every loop contains such an entry.
+    # True if an entry on the path so far makes no progress. Every loop contains such an entry.
     makes_no_progress = live & ~(distance[dest_index, to] < distance)
     # Each round doubles the number of hops that `to` has followed, until it holds the end of every path.
     span = 1
@@ -755,6 +776,7 @@ def _blame_column(columns: Columns, colour: int, dest: int, sources: Iterable[in
             culprit_of.update(dict.fromkeys(cycle, culprit))
             del path[position[at] :]
         elif at not in culprit_of:
+            # A configured route has no next hop if it would forward through a broker with `transit: false`.
             if next_hops[at] == NO_HOP and rows[at] != NO_ROW:
                 culprit_of[at] = entry(at, "not-neighbour", "stop", at)
             elif next_hops[at] == NO_HOP:

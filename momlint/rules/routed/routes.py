@@ -4,6 +4,9 @@ MOM305   a route is longer than the shortest path
 MOM306   a route loops or drops messages, but no topic uses it yet
 MOM307   a route delivers only because of the way in which momlint breaks a tie between next hops
 MOM308   with ``uplinks: one``, a working uplink loses messages or exceeds a budget
+
+A *tie* is a choice between equally short paths. momlint's *own* path is the one in the overlay. A *row* is the index of
+a configured route, and a *key* is a packed delivery (see `context`).
 """
 
 from __future__ import annotations
@@ -62,6 +65,7 @@ def find_detour(context: CheckContext) -> Iterator[Draft]:
     # List each use of a detouring entry by a required pair: the pair's index, and the broker that holds the entry.
     pair, place = walks_through(overlay, colour, longer, detoured, overlay.pair_source, overlay.pair_dest)
     used_row = row_of[np.searchsorted(detoured, overlay.pair_dest[pair]), place]
+    # List every detouring entry, used or not: its broker, its destination and its route.
     position, loc_of = np.nonzero(longer)
     dest_of, entry_row = detoured[position], row_of[position, loc_of]
     columns = Columns(overlay)
@@ -160,8 +164,9 @@ def longer_routes(context: CheckContext) -> tuple[NDArray[np.int64], NDArray[np.
     overlay, colour = context.overlay, int(np.argmax(context.without_failure))
     dests = overlay.destinations
     _, row_of = hops_towards(overlay, colour, dests)
+    # Start with all configured entries, and keep those that take a detour.
     longer = row_of != NO_ROW
-    # The best uplink of an edge is not the one that it must use.
+    # An edge may keep any of its uplinks, so a route to it need not lead to the nearest one.
     longer[context.has_several_hubs[dests]] = False
     configured = np.flatnonzero(longer.any(axis=1))
     step = max(1, configured.size if overlay.routed is None else _BLOCK // overlay.n)
@@ -278,6 +283,7 @@ def _blamed_row(context: CheckContext, tie: LosingTie) -> int:
 
 
 def _tie_draft(context: CheckContext, row: int, ties: Sequence[LosingTie]) -> Draft:
+    """Build the finding for the ties of one `_blamed_row`. Prefer a short example in normal operation."""
     tie = min(ties, key=lambda tie: (not context.without_failure[tie.colour], tie.colour, len(tie.lost)))
     lost, own = context.names(tie.lost), context.names(tie.own)
     source, dest = own[0], context.name(tie.dest)

@@ -1,4 +1,12 @@
-"""Builds the contexts in which the rules check a routed topology: one for all of it, and one for each service level."""
+"""Builds the contexts in which the rules check a routed topology: one for all of it, and one for each service level.
+
+A *service level* is the topics that share one ``tolerate``. Suppose that ``payments`` must survive one failed link, and
+``logs`` none. Each then gets a context with only its own topics and failures. The *whole* context has the failures of
+both, and checks only that no message loops in them.
+
+A colour *binds* a level if the level's messages must arrive in it. A colour that ``plan`` has added binds only the
+levels that tolerate its failure.
+"""
 
 from __future__ import annotations
 
@@ -50,6 +58,7 @@ def contexts_of(
 
     with_topics = [level for level in service_levels(topology) if level.topics]
     topologies = [level_topology(topology, level.topics, level.tolerate) for level in with_topics]
+    # A level can use the answers of the whole context only if both have the same unprotected brokers.
     are_alike = [alone.unprotected == topology.unprotected for alone in topologies]
     shared = whole if sum(are_alike) >= MANY_LEVELS else None
     clients, levels = _clients_of(topology.topics), []

@@ -1,4 +1,9 @@
-"""MOM701: report temporal specifications that do not hold."""
+"""MOM701: report temporal specifications that do not hold.
+
+The engines decide each specification in the declared colours and in normal operation. If it holds there, `_warnings`
+also tries the failures of ``tolerate``. A trace with a ``walk`` follows one message. One without it shows a run of
+failovers.
+"""
 
 from __future__ import annotations
 
@@ -77,6 +82,7 @@ def _unmet_premise(context: CheckContext, walks: WalkSearch, spec: Spec) -> Iter
 
 
 def _message_finding(context: CheckContext, spec: Spec, trace: SpecTrace) -> Draft:
+    """Build the finding for a specification that the path of a message violates in a colour."""
     if not trace.is_alternative:
         replay_trace(context, spec, trace)
     assert trace.source is not None
@@ -122,6 +128,7 @@ def _message_finding(context: CheckContext, spec: Spec, trace: SpecTrace) -> Dra
 
 
 def _tolerated_finding(context: CheckContext, spec: Spec, violation: ToleratedViolation) -> Draft:
+    """Build the warning for a specification that holds in each colour, but not in a tolerated failure."""
     failure, trace = violation
     assert trace.source is not None
     assert trace.dest is not None

@@ -30,6 +30,9 @@ A rule is a function from a `CheckContext` to its conclusions. Most are *drafts*
 move, merge or suppress. The context holds the topology and its next hops. It runs each query when a rule first needs
 the answer, through the `QueryRunner` in ``context.ask``. All contexts share that runner, which counts the queries.
 
+A *service level* is the topics that share one ``tolerate``. If topics have their own, each level gets a context and
+checks delivery there. The context of the whole topology then has `checks_only_loops`.
+
 A rule that reaches a limit is undecided (MOM901), and the later ones still run. If building the next hops reaches one,
 no rule runs. Many imports are inside functions, so that a check loads only the code that it needs.
 
@@ -198,7 +201,10 @@ def run_stages(routing: Routing) -> Results:
 
 
 class RoutedAnalysis:
-    """One run of the stages. Implements `momlint.rules.interface.Analysis`."""
+    """One run of the stages. Implements `momlint.rules.interface.Analysis`.
+
+    Call `drafts` first, and then `outcome` with the codes that it has produced.
+    """
 
     def __init__(self, routing: Routing) -> None:
         self._routing = routing
@@ -219,6 +225,7 @@ class RoutedAnalysis:
         sections = report_sections(loaded, context, request)
         selected = {rule.code for rule in rule_names() if request.selects(rule.code)}
         meets_tolerance = is_tolerance_met(routing.level_contexts, context.ask, selected.difference(found))
+        # A relay without a zone or site never fails with one, so the proof needs the rule that finds such relays.
         if any(group.noun in ("zone", "site") for group in context.topology.groups):
             meets_tolerance &= _UNLOCATED_RELAY in selected
 
@@ -265,7 +272,7 @@ def _check_routing(routing: Routing) -> RuleResults:
         check = load(CHECKS[rule.code])
         if rule.family == "spec":
             found = _run_unrelated(routing, rule.code, check)
-        # Without service levels, the whole topology is the only level, and no rule file needs to be read.
+        # Without service levels, the whole topology is the only level. Testing that first saves reading the rule file.
         elif not whole.checks_only_loops or traits_of(rule.code).runs_per_service_level:
             by_level = [run_rule(rule.code, check, context, request) for context in routing.level_contexts]
             found = _merged(routing, by_level)
@@ -306,9 +313,9 @@ def _loops_in_other_levels(
 ) -> list[Draft]:
     """Run a rule on the whole topology, and return the loops that no level has found by itself.
 
-    A message need not arrive in a failure that only another level tolerates, but it must not loop there. If there
-    are several levels, these rules report only such loops for the whole context. They need a row that the user
-    wrote, and violate no requirement.
+    A message need not arrive in a failure that only another level tolerates, but it must not loop there. In the
+    whole context, the rule reports only such loops. They violate no requirement. Computed paths have no loops, so the
+    rule runs only if the user has configured a route.
     """
     from momlint.rules.routed.service_levels import further_loops
 
@@ -517,6 +524,7 @@ def run_rule(code: str, check: RoutingCheck, context: CheckContext, request: Req
     announce_step(f"checking {code}")
     conclusions: list[Conclusion] = []
 
+    # `limited` returns None at the time limit. The conclusions that the rule has yielded by then are kept.
     def collect() -> bool:
         conclusions.extend(check(context))
         return True

@@ -4,6 +4,9 @@
 brokers), ``broker`` (all its hops), ``entry`` (a broker's entries for a destination), ``colour`` (all entries of a
 colour without routes) and ``element`` (a failed link, broker or group). ``repeated-colour`` and
 ``merged-failure`` identify faults in colour definitions, and ``budget`` is the latency or hop budget of a topic.
+
+For example, suppose that recovery route 7 uses a failed link. The drafts of MOM303 and MOM403 both have ``("row", 7)``
+in `Draft.about`. MOM303 yields to MOM403 for a ``row``, so only MOM403 appears. All numbers are indices.
 """
 
 from __future__ import annotations

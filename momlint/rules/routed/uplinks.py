@@ -1,4 +1,15 @@
-"""Turn the results of the search over uplinks into findings (MOM308), and into queries for the solver."""
+"""Turn the results of the search over uplinks into findings (MOM308), and into queries for the solver.
+
+The edge ``mill`` has *uplinks* to the hubs ``east`` and ``west``, and keeps any one that works. The search may find
+three kinds of fault:
+
+- A *separation*: no path leads from the publisher's hub to ``west``, although one leads to ``east``.
+- A *misrouting*: a path leads to ``west``, but the configured routes lose the message.
+- An *overrun*: the message arrives over ``west``, but exceeds a budget.
+
+An `Attachment` is an end of a route with the uplink that it uses. An `Example` is a path between two of them in one
+scenario. Topics, brokers and routes (*rows*) are indices.
+"""
 
 from __future__ import annotations
 
@@ -66,8 +77,10 @@ class UplinkFindings:
 
         If links join the hubs, yield one finding for each route or broker at which the messages go astray.
         """
+        # Two hubs join one set if an edge loses messages over one and not over the other. Each set gets one finding.
         hubs: DisjointSets[int] = DisjointSets()
         blamed = []
+        # The topics with their examples, by the cause and by whether they need a tie.
         misrouted: dict[tuple[Subject, bool], list[tuple[int, Example]]] = defaultdict(list)
         for topic, examples in self._results.lost.items():
             for example in examples:
@@ -93,6 +106,7 @@ class UplinkFindings:
         first, last, failed = example.path.first, example.path.last, example.scenario.failed
         ends = self._network.ends(first.broker, last.broker, failed)
         joined = [(start, end) for start, end in ends if self._network.are_joined(start, end, failed)]
+        # Blame the subscriber's uplink if changing it alone restores a path, and otherwise the publisher's.
         for start, end in joined:
             if start.hub == first.hub:
                 return last, end
@@ -159,6 +173,7 @@ class UplinkFindings:
         return subjects.row(min(rows.values()) if path.loops else [*rows.values()][-1])
 
     def _loss(self, example: Example, unsafe: Attachment, topics: Iterable[int]) -> Draft:
+        """Build the common part of a finding about a lost message, at the `unsafe` uplink. It has no help yet."""
         name, path = self._context.name, example.path
         fields = {
             "source": name(path.first.broker),
