@@ -2,6 +2,12 @@
 
 A *cube* is a set of global states plus a set of local states for each of k distinct clients. It represents every
 configuration that has such a global state and k such clients, regardless of other clients. Sets are bit masks.
+In the code, ``world`` is the mask of global states, and bit 0 is the initial one.
+
+Suppose that two clients must never both lead. The first cube is ({lead}, {lead}), in any global state. If a step leads
+from ``ready`` to ``lead``, the next layer has ({ready}, {lead}), and the one after it ({ready}, {ready}). The property
+is violated if some cube contains an initial configuration. A cube *subsumes* another if it contains all its
+configurations.
 
 The preimage of a cube under a transition has one cube for each possible actor: one of the k clients, or an additional
 one. The search adds preimages until existing cubes subsume them all. It terminates because subsumption is a
@@ -98,6 +104,7 @@ def views(model: Compiled) -> NDArray[np.bool_]:
 def _preimage(after: Ints) -> Callable[[int], int]:
     """Return a cached function from a set of states to its predecessors under a transition. Sets are bit masks."""
     size = after.size
+    # A disabled state reads the extra last bit, which is false.
     index = np.where(after == NONE, size, after)
     return cache(lambda mask: to_mask(np.append(to_bits(mask, size), False)[index]))
 
@@ -135,6 +142,8 @@ def _union(masks: Sequence[int], chosen: int) -> int:
 
 
 class _Search:
+    """One backward search. `kept` holds every stored cube in order, and `fewest` the fewest clients of a violation."""
+
     def __init__(self, model: Compiled, budget: SearchBudget, least: int) -> None:
         self.model = model
         self.budget = budget
@@ -160,6 +169,7 @@ class _Search:
         self.limited = [
             (to_mask(model.role_of == role), count) for role, count in enumerate(model.counts) if count is not None
         ]
+        #: The number of clients that every configuration has.
         self.fixed = sum(count for _, count in self.limited)
         #: The start state of each role with any number of clients, as a mask.
         self.anybody = [
@@ -171,6 +181,7 @@ class _Search:
         self.kept: list[Cube] = []
         #: The cubes that no other cube subsumes, by their number of clients.
         self.living: dict[int, list[Cube]] = {}
+        #: The cubes that `fresh` has examined, as they were before `tightened`.
         self.seen_cubes: set[tuple[int, tuple[int, ...]]] = set()
         #: The cubes that a later cube subsumes.
         self.covered: set[tuple[int, tuple[int, ...]]] = set()
@@ -192,6 +203,7 @@ class _Search:
                 # Expand a cube even if the next layer subsumes it, because its preimages are one step closer.
                 new_cubes += self.fresh(self.before(cube), steps)
             layer = [cube for cube in new_cubes if self.is_alive(cube)]
+        # A proof needs only the largest cubes. `distance` also needs the subsumed ones, which may have fewer steps.
         cubes = [cube for cube in self.kept if self.is_alive(cube)] if self.fewest is None else self.kept
         return BackwardResult(cubes, self.seen, self.fewest, steps + 1)
 
@@ -211,6 +223,7 @@ class _Search:
             if transition.actor is None:
                 yield world, others
                 continue
+            # The actor is an additional client, or one of those in the cube. Equal masks give the same result.
             yield world, (*others, transition.able)
             for index, mask in enumerate(cube.clients):
                 if index and mask == cube.clients[index - 1]:
@@ -233,6 +246,7 @@ class _Search:
             tight = self.tightened(*key)
             if tight is None or self.is_covered(*tight):
                 continue
+            # A violation is known, and this cube needs more clients than that one.
             if self.fewest is not None and self.at_least(tight[1]) > self.fewest:
                 continue
             cube = Cube(*tight, steps)

@@ -11,6 +11,12 @@ global states plus a set of local states for each of k clients. The invariant is
 involves only those and the acting client. The first is checked by counting. The others use one SMT script per number of
 clients, with a Boolean for each transition, k and actor. An obligation fails if its Boolean can be true.
 
+For "two clients never both lead", one box is ({lead}, {lead}). If a step leads from ``ready`` to ``lead``, the solver
+looks for clients in ({ready}, {lead}) that no box contains. It must find none.
+
+The module has four parts: `record` and `check_record` for certificates, `_questions` for the obligations, `_script` for
+their encoding, and `sentences`. A ``world`` is a global state, and G and L count the global and the local states.
+
 `sentences` describes an invariant in words, as the client states that can never occur.
 """
 
@@ -140,6 +146,7 @@ def _invariant(data: object, worlds: int, states: int) -> Invariant:
 
 
 def _mask(text: object, size: int) -> int:
+    """Parse a bit mask of `size` states, which `record` writes in hexadecimal."""
     if not isinstance(text, str) or len(text) > size // 4 + 1:
         raise InvalidClientProof(f"{reprlib.repr(text)} is not a set of states")
     try:
@@ -244,6 +251,7 @@ def _obligations(
     same_size = [box for box in boxes if len(box.clients) == clients]
     if model.bad.shape[0] == clients:
         yield "the invariant allows a violation", (StateBox(np.ones(worlds, bool), tuple(model.bad)),)
+    # For a box of one client less, the actor is an additional client.
     fewer = [box for box in boxes if len(box.clients) == clients - 1]
     for transition in model.transitions:
         move = transition.move
@@ -280,7 +288,9 @@ def _excludes_a_start(model: Compiled, invariant: Invariant) -> bool:
     """Return whether the invariant excludes an initial configuration. This needs no solver."""
     states = len(model.states)
     return any(
-        entry.world & 1 and _can_start(model, [_bits(mask, states) for mask in entry.clients]) for entry in invariant
+        # Bit 0 is the initial global state.
+        entry.world & 1 and _can_start(model, [_bits(mask, states) for mask in entry.clients])
+        for entry in invariant
     )
 
 
@@ -391,7 +401,8 @@ class NamedObligation(NamedTuple):
 class StateSets:
     """The sets of broker or client states in a solver script, with equivalent states merged into classes.
 
-    `classes` is the number of classes. `members` lists the classes in each set.
+    Call `classify` once, with all sets. `number` then gives the number of a set by its bytes, `classes` is the number
+    of classes, and `members` lists the classes in each set.
     """
 
     def __init__(self) -> None:
@@ -405,6 +416,7 @@ class StateSets:
         for states in sets:
             if self.number.setdefault(states.tobytes(), len(distinct_sets)) == len(distinct_sets):
                 distinct_sets.append(states)
+        # The column of a state marks the sets that contain it. States with equal columns form one class.
         kinds: dict[bytes, int] = {}
         columns = np.array(distinct_sets, bool).T if distinct_sets else np.zeros((1, 0), bool)
         label = [kinds.setdefault(np.packbits(column).tobytes(), len(kinds)) for column in columns]
@@ -424,7 +436,8 @@ class StateSets:
 class InvariantScript:
     """The data for a solver script that checks an invariant for a fixed number of clients.
 
-    `excluded` holds the conjunctions that the invariant forbids.
+    `excluded` holds the conjunctions that the invariant forbids. The symbol ``w2`` says that the global state is in
+    set 2, and ``c0s3`` that client 0 is in set 3. Classify `worlds` and `states` before calling `literals`.
     """
 
     def __init__(self, clients: int) -> None:

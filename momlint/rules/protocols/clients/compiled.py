@@ -75,6 +75,12 @@ def compile_question(form: PubsubModel, question: ClientQuery) -> Compiled:
 
 
 class _Compiler:
+    """Compiles one query. `run` is the entry point.
+
+    `rules` states each transition as functions on states. `run` applies them to find and number the states, and
+    `reduced` merges the equivalent ones. `same` maps each message to the one that stands for it.
+    """
+
     def __init__(self, form: PubsubModel, question: ClientQuery) -> None:
         self.form = form
         self.question = question
@@ -86,6 +92,7 @@ class _Compiler:
         # The topics or messages whose history a formula uses, as bit masks.
         self.ever = used.get("ever", 0)
         self.twice = used.get("twice", 0)
+        # A duplicate shows only if the first delivery is remembered.
         self.received = used.get("received", 0) | self.twice
         self.late = used.get("late", 0)
         self.missed = used.get("missed", 0)
@@ -102,6 +109,7 @@ class _Compiler:
         first: dict[object, int] = {}
         representatives = []
         for index, message in enumerate(form.messages):
+            # A message whose key stays its own index is merged with no other.
             key: object = index
             if not remembered >> index & 1:
                 reactions = tuple(
@@ -192,10 +200,13 @@ class _Compiler:
 
     @staticmethod
     def moved(client: Local, step: RoleStep, mine: bool) -> Local:
+        """Return the client in the target state of a step. `mine` says that it is the queried step."""
         state = client.state if step.target is None else step.target
         return client._replace(state=state, taken=client.taken or mine)
 
     def subscribe(self, go: LocalMap, topic: int, retained: int) -> LocalMap:
+        """Return the change to a client that subscribes. It at once receives `retained`, unless that is `NONE`."""
+
         def subscribed(client: Local) -> Local | None:
             after = go(client)
             if after is None:
@@ -382,6 +393,7 @@ class _Compiler:
         else:
             rows = [[state.taken for state in states]]
         bad = np.array(rows, bool).reshape(len(rows), len(states))
+        # A role with a fixed `count` must keep its own states, because the searches count its clients by them.
         counted = [NONE if role.count is None else index for index, role in enumerate(form.roles)]
         kinds = np.array([counted[state.role] for state in states], np.int32)
         label = merge_states(np.vstack((bad, kinds)), transitions)
@@ -478,6 +490,7 @@ def merge_states(observations: NDArray[np.generic], transitions: Sequence[Client
     while True:
         after = [np.where(successors == NONE, NONE, label[successors]) for successors in columns]
         refined = _labels(np.ascontiguousarray(np.stack([label, *after], axis=1)))
+        # A round can only split groups, so it has changed nothing if their number is the same.
         if refined.max(initial=0) == label.max(initial=0):
             return refined
         label = refined

@@ -3,6 +3,14 @@
 Client actions are executed symbolically. Reading an unknown value forks one path per possible value. A path consists of
 a condition and the resulting updates. A client's step becomes one transition per path. An effect on all clients becomes
 one `case` per path.
+
+For example, an action may read ``Connected``, and stop unless it is true. `CubicleModel.paths` runs it once with each
+value, and keeps the path that requires ``Connected[x] = True``.
+
+Each variable of a client is an *array*, indexed by client. In the output, ``x`` is the acting client, ``j`` is any
+client in an update, and ``z`` is any client in a guard. ``z1``, ``z2`` and so on are the clients of a property. The
+arrays correspond to the fields of `Local`: ``On0`` is the subscription to topic 0, and ``Listed0``, ``Done0`` and
+``Awaiting0`` are the flags of worker 0 (see `compiled`).
 """
 
 from __future__ import annotations
@@ -84,7 +92,10 @@ class _Infeasible(Exception):
 
 
 class _Client:
-    """A stand-in client that records which variables one branch of an action reads and writes."""
+    """A stand-in client that records which variables one branch of an action reads and writes.
+
+    `answers` gives the position of the value to choose at each fork. Further forks choose the first value.
+    """
 
     def __init__(self, domains: dict[str, tuple[Value, ...]], answers: Sequence[int]) -> None:
         self._domains = domains
@@ -117,6 +128,7 @@ class CubicleModel:
             for number, role in enumerate(form.roles)
             for state, name in enumerate(role.states)
         }
+        #: The constructor of each message.
         self.kinds = [f"M{number}_{_word(message.name)}" for number, message in enumerate(form.messages)]
         self.workers = [f"Worker{number}" for number in range(form.broker.workers)]
         self.retained = {topic: f"Retained{topic}" for topic in range(len(form.topics)) if form.retained_on(topic)}
@@ -127,7 +139,9 @@ class CubicleModel:
             if atom.kind in ("ever", "received", "twice", "late", "missed")
         }
         used |= {("received", number) for kind, number in used if kind == "twice"}
+        #: The array of each history predicate that a formula uses, by (kind, topic or message).
         self.remembered = {key: f"{_upper(key[0])}{key[1]}" for key in sorted(used)}
+        #: The possible values of each array.
         self.domains: dict[str, tuple[Value, ...]] = {
             "State": tuple(self.states.values()),
             "Connected": (TRUE, FALSE),
@@ -193,6 +207,7 @@ class CubicleModel:
                         raise _Infeasible
 
                 branches = [_literals(path.asked, name) for path in self.paths(ask)]
+                # A branch without a condition gets a literal that always holds.
                 conjunctions = [
                     (*before, *(after or (f"State[{name}] = State[{name}]",)))
                     for before in conjunctions

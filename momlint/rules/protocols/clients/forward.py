@@ -58,6 +58,8 @@ def splits(model: Compiled, clients: int) -> Iterator[tuple[int, ...]]:
 
 
 class _Search:
+    """One forward search. A transition is held as its maps for the global state, the actor and the other clients."""
+
     def __init__(self, model: Compiled, budget: SearchBudget) -> None:
         self.model = model
         self.budget = budget
@@ -67,6 +69,7 @@ class _Search:
             for state in range(model.bad.shape[1])
         ]
         self.every = (1 << model.bad.shape[0]) - 1
+        #: The results of `is_bad`. They depend only on the formulas that the clients satisfy.
         self.known_bad: dict[tuple[int, ...], bool] = {}
         self.transitions = [
             (
@@ -80,6 +83,7 @@ class _Search:
         self.here: dict[int, list[tuple[int, int, list[int] | None, list[int] | None]]] = {}
 
     def is_bad(self, config: Config) -> bool:
+        """Return whether a configuration violates the property."""
         masks = tuple(sorted(mask for state in config[1:] if (mask := self.satisfied[state])))
         is_bad = self.known_bad.get(masks)
         if is_bad is None:
@@ -94,6 +98,7 @@ class _Search:
             roles_of.setdefault(config, roles)
         predecessors: dict[Config, _Predecessor | None] = {}
         # Order by the lower bound on trace length, then by discovery, so that the result is deterministic.
+        # An item is (lower bound, discovery number, steps so far, configuration).
         queue: list[tuple[int, int, int, Config]] = []
         steps: dict[Config, int] = {}
         for number, config in enumerate(roles_of):
@@ -111,6 +116,7 @@ class _Search:
             if len(closed) % _CLOCK_EVERY == 0:
                 self.budget.check(len(closed))
             for after, transition, actor in self.successors(config):
+                # Skip a configuration that is already known with at most as many steps.
                 if steps.get(after, length + 2) <= length + 1:
                     continue
                 steps[after] = length + 1
@@ -132,9 +138,11 @@ class _Search:
         for number, after, actor, others in moves:
             if actor is None:
                 rest = clients if others is None else tuple(sorted(others[state] for state in clients))
+                # A client that maps to `NONE` disables the transition. `NONE` is negative, so it sorts first.
                 if not rest or rest[0] != NONE:
                     yield (after, *rest), number, NONE
                 continue
+            # Clients in the same state are adjacent, and only the first of them needs to act.
             previous = NONE
             for index, state in enumerate(clients):
                 if state == previous or actor[state] == NONE:

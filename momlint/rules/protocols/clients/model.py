@@ -3,6 +3,9 @@
 In a `PubsubModel`, names are consecutive integer ids. States are numbered per role, topics in order of first use, and
 messages and roles in document order.
 
+Other modules call a `PubsubModel` ``form``, and a `Compiled` one ``model``. A ``world`` is a global state, which is
+the state of the broker. A *local* state is that of one client. In array shapes, G and L count them.
+
 `parse` reads a formula about one client, such as ``lead and not received(claim)``, and `holds` evaluates it. ``not``
 binds tightest, then ``and``, then ``or``. A word is a predicate, a state, ``role.state`` or a role. A name needs quotes
 if it has characters other than letters, digits, ``_``, ``-`` and ``.``.
@@ -35,6 +38,7 @@ _TOKEN = re.compile(
          | (?P<sign> [()] ) | (?P<other> \S ) )""",
     re.VERBOSE,
 )
+#: The operators of other languages, each with the word that an error suggests instead.
 _FOREIGN = {
     "&": "and", "&&": "and", "|": "or", "||": "or", "!": "not", "AND": "and", "OR": "or", "NOT": "not", "TRUE": "true",
     "∧": "and", "∨": "or", "¬": "not",
@@ -53,6 +57,8 @@ Verb: TypeAlias = Literal["local", "subscribe", "unsubscribe", "publish", "disco
 #: message for ``received``, ``twice``, ``late`` and ``missed``.
 Kind: TypeAlias = Literal["state", "role", "connected", "subscribed", "ever", "received", "twice", "late", "missed"]
 
+#: step: a client takes a step of its role. crash: it goes offline unnoticed. notify: a worker delivers to all
+#: recipients at once. hand: it delivers to one. idle: it finishes a message that it delivers one by one.
 MoveKind: TypeAlias = Literal["step", "crash", "notify", "hand", "idle"]
 
 
@@ -484,10 +490,11 @@ class Compiled:
 
     - `worlds`: the global states. State 0 is initial.
     - `states`: one representative `Local` for each local state.
-    - `starts`: each role's initial local state.
+    - `starts`: each role's initial local state. It may be `NONE` if the role has no clients.
     - `counts`: each role's number of clients, or None for any number.
     - `role_of`: int32[L], each local state's role. A state shared by unbounded roles has any one of them.
     - `bad`: bool[k, L], the local states that satisfy the k-th formula.
+    - `messages`: for each message, the first equivalent one, which stands for it.
     """
 
     worlds: tuple[GlobalState, ...]
@@ -510,8 +517,13 @@ class GlobalState(NamedTuple):
 class Local(NamedTuple):
     """The local state of a client.
 
-    Sets of topics and messages are bit masks. `taken` records whether the queried step was taken. `work` holds the
-    pending-delivery flags for each worker.
+    - `subscribed`, `ever`: bit masks of the topics that it subscribes to now, and has ever subscribed to.
+    - `queue`, `received`, `twice`: bit masks of the messages that wait for it, have arrived, and have arrived again.
+    - `late`: a bit mask of the messages that arrived while it was not subscribed.
+    - `missed`: a bit mask of the messages that were neither delivered nor queued, although it was connected and
+      subscribed when they were published.
+    - `taken`: whether it has taken the queried step.
+    - `work`: the pending-delivery flags for each worker.
     """
 
     role: int

@@ -42,6 +42,7 @@ if TYPE_CHECKING:
 #: The engine names of the search and of the solver that checks its proofs.
 SEARCH: Final = "graph"
 SOLVER: Final = "smt"
+#: The z3 resource units that the check of a proof gets for each second of the time limit.
 _RLIMIT_PER_SECOND: Final = 4_000_000
 
 #: The default time limit per query. `--timeout` overrides it.
@@ -268,6 +269,7 @@ def _decide(model: Compiled, deadline: float, seconds: float) -> ClientAnswer:
 
     Raises `OutOfBudget` if no search decides the query within its limits.
     """
+    # `fixed` counts the clients of the roles with a `count`. `least` rises to the fewest that a violation may need.
     fixed = sum(count for count in model.counts if count is not None)
     exact = None not in model.counts
     least = max(1, fixed)
@@ -290,6 +292,7 @@ def _decide(model: Compiled, deadline: float, seconds: float) -> ClientAnswer:
     except OutOfBudget:
         if exhausted:
             return ClientAnswer(model)  # The forward search covered every configuration.
+        # With fixed numbers of clients, a larger forward search can still decide the query.
         if exact and not too_many:
             return ClientAnswer(
                 model, search_forward(model, fixed, SearchBudget(_MAX_CONFIGURATIONS, deadline, seconds))

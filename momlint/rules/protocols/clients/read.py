@@ -67,6 +67,8 @@ def read(loaded: LoadedTopology) -> ParsedPubsub:
 
 
 class _Read:
+    """Reads one section. `run` sets `topics`, `messages` and `names` before it parses the roles and properties."""
+
     def __init__(self, loaded: LoadedTopology) -> None:
         self.loaded = loaded
         self.drafts: list[Draft] = []
@@ -221,6 +223,7 @@ class _Read:
     def properties(self) -> tuple[ClientProperty, ...]:
         properties = []
         for number, model in self.models:
+            # Validation may have dropped invalid items, so look up the position of each in the file.
             original_indices = self.loaded.checked[number].kept.get(("pubsub", "properties"))
             for position, entry in enumerate(model.properties or ()):
                 index = position if original_indices is None else original_indices[position]

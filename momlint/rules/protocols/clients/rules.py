@@ -3,6 +3,9 @@
 - MOM851: a client property can be violated. The trace is the shortest one with the fewest clients.
 - MOM852: a property holds only because no client ever satisfies one of its subformulas.
 - MOM853: no client can ever take a step.
+
+``queries`` decides each question when a rule first asks it, and caches the answer. Roles, states and steps are indices,
+and ``dead`` lists the steps of a role that no client can take.
 """
 
 from __future__ import annotations
@@ -293,6 +296,7 @@ def find_vacuous_property(queries: ClientQueries) -> Iterator[Draft]:
 
 def _never_true(queries: ClientQueries, client_property: ClientProperty) -> str | None:
     """Return the text of a subformula that no client ever satisfies, or None."""
+    # With one formula, that no client satisfies it is the property itself. Only its conjuncts can be vacuous.
     if len(client_property.never) > 1:
         for text, formula in zip(client_property.texts, client_property.never, strict=True):
             if queries.reachable(formula) is False:

@@ -7,6 +7,12 @@ broker *shuts* a port when it detects that the link is dead. A *strike* is one f
 Notices from different origins propagate independently. The search therefore enumerates only the orders of failures and
 detections, and keeps a separate set of reachable states for each origin. It applies the limit on lost messages when it
 combines their final states.
+
+For example, if only the link a–b fails, one run is: the strike, a shuts its port, b shuts its port. Those steps are its
+*spine*. After each of them, a *stage* holds every state that the notices of a can reach, and separately those of b. At
+the end, each settled state of a is combined with each of b, and the brokers' colours are compared.
+
+A notice is *stale* for a broker that does not consider it newer than the one that it knows.
 """
 
 from __future__ import annotations
@@ -41,6 +47,8 @@ class _State(NamedTuple):
     - `waiting`: for each port, the unacknowledged version.
     - `in_transit`, `answers`: for each sending port, bit masks of the copies and acknowledgements in transit.
     - `cost`: the number of messages lost.
+
+    Version 0 is the last notice before the run, and in `waiting` it means none. Bit v of a mask stands for version v.
     """
 
     start: int
@@ -67,7 +75,11 @@ class _End(NamedTuple):
 
 @dataclass(slots=True)
 class _NetworkState:
-    """The current failures and closed ports. `announced` holds the dead links in each notice of each broker."""
+    """The failed elements, whether each link works, and the shut ports.
+
+    ``announced[origin][version]`` holds the dead links of a notice. It starts with the empty version 0, so an origin
+    with one item has sent nothing.
+    """
 
     down: frozenset[ProtocolElement]
     works: tuple[bool, ...]
@@ -116,7 +128,8 @@ class _Search:
     """A depth-first search over the orders of failures and detections.
 
     `spine` holds the failures and detections of the current run. `stages[i]` maps each origin to the states that its
-    notices can reach after the first i of those steps.
+    notices can reach after the first i of those steps. `_strike` and `_notice` replace `network`, and `_continue`
+    restores it when they return.
     """
 
     def __init__(
@@ -134,6 +147,7 @@ class _Search:
             reduced and options.acknowledge == "always" and options.matched and options.retransmit and options.newest
         )
         self.sequence: tuple[ProtocolElement, ...] = ()
+        #: The `newer_tables` of each origin. `_State.start` selects one.
         self.tables: list[tuple[tuple[int, _Table], ...]] = []
         self.spine: list[RecoveryStep] = []
         self.stages: list[dict[int, _Stage]] = []
@@ -202,7 +216,10 @@ class _Search:
             self.network = network
 
     def _push(self, step: RecoveryStep, seeds: dict[int, _Stage], struck: int) -> None:
-        """Append a step and its reachable states to the run, search onwards, and then remove them again."""
+        """Append a step and its reachable states to the run, search onwards, and then remove them again.
+
+        `seeds` holds the states of each origin immediately after the step.
+        """
         stage = {
             origin: self._reachable_states(origin, states) if len(self.network.announced[origin]) > 1 else states
             for origin, states in seeds.items()
@@ -223,6 +240,7 @@ class _Search:
         for origin, states in self.stages[-1].items():
             seeds: _Stage = {}
             for state in states:
+                # The messages on a dead link are lost. They do not count against the limit.
                 in_transit = tuple(bits if works[port >> 1] else 0 for port, bits in enumerate(state.in_transit))
                 answers = tuple(bits if works[port >> 1] else 0 for port, bits in enumerate(state.answers))
                 new, steps = self._flush_stale(origin, state._replace(in_transit=in_transit, answers=answers))
@@ -250,6 +268,7 @@ class _Search:
                 if origin == broker:
                     for out in world.ports[broker]:
                         work.enqueue(out, version)
+                # Without retransmission, a port that reopens sends its queued notice once.
                 if port not in shut and not self.options.retransmit and work.waiting[port]:
                     work.put(port, work.waiting[port])
                 new, steps = self._flush_stale(origin, work.state(), work.steps)
@@ -281,7 +300,7 @@ class _Search:
     def _flush_stale(
         self, origin: int, state: _State, steps: _Steps | list[RecoveryStep] = ()
     ) -> tuple[_State, _Steps]:
-        """Deliver and acknowledge all stale notices."""
+        """In an `eager` search, deliver and acknowledge all stale notices. Return `steps` with the new ones."""
         if not self.eager or len(self.network.announced[origin]) == 1:
             return state, tuple(steps)
         works, shut = self.network.works, self.network.shut
@@ -408,11 +427,13 @@ class _Search:
     def _has_wrong_colour(self, contents: Mapping[int, tuple[int, ...]]) -> bool:
         """Return whether connected brokers disagree, or use a colour that contradicts what they can know."""
         world, network = self.world, self.network
+        # If no colour describes the final failures, the brokers need not agree.
         if world.colours.exactly(frozenset(link for link, works in enumerate(network.works) if not works)) is None:
             return False
         living = [
             broker for broker in range(world.n) if ProtocolElement(is_link=False, number=broker) not in network.down
         ]
+        # The links that each broker believes dead. It knows its own links, and takes the others from notices.
         views = {}
         for broker in living:
             dead = {link for link in world.own[broker] if not network.works[link]}
@@ -460,6 +481,7 @@ class _Search:
         return RecoveryCounterexample(fault, tuple(numbers), tuple(steps_of))
 
     def _precedes(self, step: RecoveryStep, notice: RecoveryStep) -> bool:
+        """Return whether `step` sends an older version from the origin of `notice`."""
         is_from_origin = step.origin == notice.origin and self.world.end(step.port) == notice.origin
         return is_from_origin and step.kind == "send" and step.version < notice.version
 

@@ -1,5 +1,10 @@
 """Defines the input and output of the bounded recovery check: the model, its steps and counterexamples.
 
+A broker that detects a dead link floods a *notice* with its dead links. Each broker picks its colour from the newest
+notice of every *origin*. Suppose that the link a–b fails and recovers, so a sends two notices. If c takes the second
+for the older one, it stays in the colour of the failure. A notice's *version* is its true position, and its *number* is
+the sequence number that it carries, which wraps around.
+
 `parts` builds the models: the whole network if it is small, and otherwise its small subnetworks.
 
 docs/routed/simulate-traffic.md describes the protocol. The engines `explore` and `smt` share only these types. `replay`
@@ -96,7 +101,7 @@ class RecoveryWorld:
     """The model of a network with brokers 0 to `n` - 1.
 
     `links` holds the two ends of each link, and `downs` the dead links of each colour. A port is one end of a link,
-    numbered ``2 * link + side``.
+    numbered ``2 * link + side``. `elements` holds the links and brokers that may fail.
     """
 
     n: int
@@ -268,6 +273,7 @@ def _shape(world: RecoveryWorld) -> tuple[object, ...]:
     """
     numberings = []
     for order in permutations(range(world.n)):
+        # `order` renumbers the brokers. The links are then renumbered in the order of their ends.
         drawn = [tuple(sorted((order[tail], order[head]))) for tail, head in world.links]
         by_ends = sorted(range(len(drawn)), key=lambda link: drawn[link])
         number = {link: index for index, link in enumerate(by_ends)}
@@ -281,7 +287,10 @@ def _shape(world: RecoveryWorld) -> tuple[object, ...]:
 
 
 class RecoveryStep(NamedTuple):
-    """One protocol step. `port` is the port that sent the notice. `version` counts `origin`'s notices from 1."""
+    """One protocol step. `version` counts `origin`'s notices from 1, and only a ``strike`` has an `element`.
+
+    `port` is the port that sent the notice. In a ``notice`` step, it is the port whose link has changed.
+    """
 
     kind: Kind
     port: int = -1

@@ -89,6 +89,7 @@ class ProtocolRun:
         self.brokers = [_Broker(list(numbers), [frozenset()] * world.n) for _ in range(world.n)]
         self.failed: set[ProtocolElement] = set()
         self.in_transit: list[_Message] = []
+        #: The counts of failures and recoveries, of lost messages, and of all steps.
         self.struck = 0
         self.lost = 0
         self.done = 0
@@ -178,6 +179,7 @@ class ProtocolRun:
         broker.notices.append(notice)
         for port in self.world.ports[broker_id]:
             self._enqueue(port, notice)
+        # Without retransmission, a port that reopens sends its other queued notices once.
         if shut and not self.world.options.retransmit:
             for (port, _), other in broker.waiting.items():
                 if port == step.port and other is not notice:
@@ -284,6 +286,7 @@ class ProtocolRun:
             part = self._connected(broker_id)
             if part[0] == broker_id:
                 parts.append(part)
+            # The broker can learn the state of these links. For the others, its last information counts as correct.
             seen = {link for other in part for link in world.own[other]}
             dead = {link for link in seen if not self.carries(2 * link)}
             right[broker_id] = world.colours.exactly(frozenset(dead | (view - seen)))

@@ -1,6 +1,8 @@
 """Runs the bounded check of a topology's recovery protocol, and turns a counterexample into MOM410 with a trace.
 
-`ConvergenceCheck` also records how each query was decided.
+`ConvergenceCheck` asks one query for each subnetwork, or *part*, and stops at the first that has a violation. It also
+records how each query was decided. A ``world`` is the model of a part, with its own numbers for brokers, links and
+colours. `model` explains notices and ports.
 """
 
 from __future__ import annotations

@@ -3,12 +3,17 @@
 Each failure sequence gets one script (templates/smt/flooding.smt2.j2) with a timestamp for every possible step. Unlike
 `explore`, this engine uses no state-space reduction. The two engines share only the data model.
 
+`model` explains notices and ports. ``port // 2`` is the link of a port, and ``port ^ 1`` is its other end.
+
 A solver variable is named by a prefix and the id of a notice or of one transmitted copy:
 
 - ``ch``, ``tc``: whether and when a broker detects the link change and creates the notice.
 - ``ts``, ``tr``, ``tk``: when the copy is sent, when it is received, and when its acknowledgement is received.
 - ``ar``, ``nw``, ``lo``: whether the copy arrives, is new to its receiver, or is lost.
 - ``aw``, ``ul``: whether its acknowledgement arrives, or is lost.
+
+The id of a notice is ``PORT_EPOCH``, and a copy adds its sending port and a suffix. So ``ar_0_1_2_0`` is true if the
+first copy over port 2 arrives, of the notice that port 0 causes after the first failure.
 """
 
 from __future__ import annotations
@@ -128,6 +133,7 @@ class _Script:
             for port in range(2 * len(world.links))
             for copy in self._copies(notice, port)
         ]
+        # The copies by (notice, sending port) and by (origin, receiving broker), and the notices by their port.
         self._copies_of: dict[tuple[str, int], list[_Copy]] = {}
         self._copies_to: dict[tuple[int, int], list[_Copy]] = {}
         self._changes: dict[int, list[_Notice]] = {}
@@ -138,6 +144,7 @@ class _Script:
             self._changes.setdefault(notice.port, []).append(notice)
 
     def _notices(self) -> Iterator[_Notice]:
+        """Yield each notice that may occur: a working broker finds its link dead, or alive after it was dead."""
         for broker, ports in enumerate(self.world.ports):
             for port in ports:
                 for epoch in range(1, self.strikes + 1):
@@ -192,6 +199,7 @@ class _Script:
             return "true"
         if one == "end" or other == "begin":
             return "false"
+        # Of two equal timestamps, the one with the lower rank comes first.
         return f"({'bvule' if self.ranks[one] < self.ranks[other] else 'bvult'} {one} {other})"
 
     def shut_by(self, port: int, time: str, notice: _Notice) -> str:
@@ -203,6 +211,7 @@ class _Script:
                 parts.append(happens)
             else:
                 parts.append(f"(and {happens} {self.before(change_time, time)})")
+        # The changes of a port alternate, so it is shut after an odd number. `xor` needs at least two arguments.
         return f"(xor {' '.join(parts)} false false)"
 
     # -- propagation --------------------------------------------------------------------------------------------------
@@ -274,6 +283,7 @@ class _Script:
                     - own_links
                 )
             )
+            # The links of the broker's component. For all other links, its last information counts as correct.
             near = frozenset().union(*(world.own[other] for other in part if part[other] == part[broker]))
             holds: dict[int, list[frozenset[int]]] = {}
             wrong = []
@@ -303,6 +313,7 @@ class _Script:
         """Render the SMT-LIB script."""
         world, options = self.world, self.world.options
         views, together = self.views()
+        # Each port of a surviving broker, and whether it must be shut at the end.
         final = [
             (port, not self.works[-1][port // 2])
             for broker in range(world.n)
@@ -367,6 +378,7 @@ class _Script:
         return by_fault
 
     def _number(self, model: SolverModel, name: str, width: int) -> int:
+        """Read a bit vector from the Booleans that the template declares for its bits."""
         return sum(1 << bit for bit in model.true([f"{name}_b{bit}" for bit in range(width)]))
 
     def _counterexample(self, fault: Fault, model: SolverModel) -> RecoveryCounterexample:

@@ -6,8 +6,12 @@ can happen next. `Effects` applies one to a state, and detects the violations th
 A site has one active broker at a time. Its *term* numbers those brokers from 0, and rises with each failover. A term of
 -1 selects the active broker. A *slow* broker has been replaced because it was suspected, but can still send.
 
-A site that cannot fail takes its steps immediately. This loses no behaviour, because a slow site is equivalent to a
-delayed message.
+One *move* of the search is a choice, followed by all steps whose timing cannot matter (`Effects.settle`). In
+particular, a site that cannot fail takes its steps immediately. This loses no behaviour, because a site that waits is
+equivalent to a delayed message.
+
+Duplicates, wrong orders and reused numbers show in the step that causes them. A loss shows only in a *settled* state,
+in which no move *must* still happen. Failures and the sends of a slow broker need never happen.
 """
 
 from __future__ import annotations
@@ -107,6 +111,7 @@ class _Search:
                 self._note(state, self._missing(state))
 
     def _note(self, state: FailoverState, violations: list[FaultInstance]) -> None:
+        """Record the `violations` of a state, and any that `effects` still holds."""
         if violations or self.effects.violations:
             self._record_violations(violations + self.effects.violations, state, ())
         self.effects.violations = []
@@ -187,6 +192,7 @@ class Choices:
                     yield [FailoverStep("number", event, site, self.model.term(state, site))]
         for site, last_term in self.model.failing.items():
             term = self.model.term(state, site)
+            # `Effects.settle` takes the steps of a site that cannot fail again.
             if term >= last_term:
                 continue
             if self.model.processes_late() and state.failures < self.model.budget:
@@ -221,12 +227,14 @@ class Choices:
             # The broker can receive and acknowledge an event, then fail before processing it.
             coming = [copy for copy in sorted(state.copies) if copy.site == site and self.model.can_take(state, copy)]
             acks += [[take_step(copy), FailoverStep("ack", copy.event, site, term)] for copy in coming]
+        # If only a loss is possible, try only the worst crash: the broker acknowledges all it can, and sends nothing.
         if self.model.is_monotonic():
             worst = [step for steps in self._sends_in_transit(state, site) for step in steps]
             worst += [step for steps in acks for step in steps]
             yield [*dict.fromkeys(worst), FailoverStep("crash", site=site, term=term)]
             return
         unsent = self.model.unsent(state, site, term)
+        # The order of the sends matters only on ordered channels.
         orders = permutations if self.model.safe.ordered else combinations
         for count in range(len(unsent) + 1):
             for sent in orders(unsent, count):
@@ -240,7 +248,7 @@ class Choices:
     def _sends_in_transit(self, state: FailoverState, site: int) -> Iterator[list[FailoverStep]]:
         """Yield each combination of events that can be lost in transit when the receiving broker fails."""
         if self.model.safe.retransmit:
-            yield []
+            yield []  # The sender would repeat them.
             return
         coming = [
             FailoverStep("send", event, other, self.model.term(state, other), site)
@@ -252,7 +260,10 @@ class Choices:
             yield [step for steps in subset for step in steps]
 
     def _acks(self, state: FailoverState, site: int, event: int) -> list[FailoverStep] | None:
-        """Return the steps that let this site acknowledge the event, or None if it cannot yet."""
+        """Return the steps that let this site acknowledge the event, or None if it cannot yet.
+
+        They start with the acknowledgements of the downstream sites. The list is empty if it has already acknowledged.
+        """
         broker, term = self.model.active(state, site), self.model.term(state, site)
         if all(copy.event != event for copy in broker.taken):
             return None
@@ -296,7 +307,7 @@ class Effects:
     def settle(self, state: FailoverState, touched: set[int] | None = None) -> FailoverState:
         """Run all protocol steps whose timing cannot affect the result.
 
-        A site that can still fail postpones forwarding.
+        A site that can still fail postpones forwarding. `touched` holds the sites to start from, and None means all.
         """
         waiting = list(self.model.sites) if touched is None else sorted(touched)
         while True:
@@ -340,6 +351,7 @@ class Effects:
             return False
         if self.model.world.numbering == "publisher":
             return True
+        # The order of arrival assigns numbers at a publisher's site, and where per-link numbering merges two sources.
         sources = {before[copy.site] for before in self.model.before if copy.site in before}
         return copy.source != CLIENT and (self.model.total or len(sources) == 1)
 
@@ -365,10 +377,11 @@ class Effects:
             if steps:
                 return steps[0]
         if may_fail:
-            return None
+            return None  # The broker may fail before it forwards or acknowledges, so `Choices` tries each order.
         if unsent := self.model.unsent(state, site, term):
             event, next_site = unsent[0]
             return FailoverStep("send", event, site, term, next_site)
+        # Acknowledgements only decide what is retransmitted after a failure, so skip them after the last failure.
         if state.failures < self.model.budget:
             for event in self.model.events_at(state, site):
                 if event not in broker.acked and self._is_done(state, site, event):
@@ -429,6 +442,7 @@ class Effects:
         (copy,) = [
             copy
             for copy in state.copies
+            # `step[1:]` is every field of the step except its kind.
             if (copy.event, copy.site, copy.term, copy.source, copy.source_term) == step[1:]
         ]
         broker = self.model.active(state, step.site)
@@ -437,12 +451,14 @@ class Effects:
         broker = broker._replace(taken=broker.taken | {copy})
         if is_first and self.model.total and copy.source != CLIENT:
             broker = broker._replace(numbers=broker.numbers | {(event, copy.numbers)})
+        # The replicated counter is past an event that a predecessor processed. The standby can only forward it.
         was_processed = self.model.safe.counters and any(
             key[0] == event for broker in state.brokers[self.model.at[step.site]][:-1] for key in broker.turned
         )
         if self.model.world.numbering == "link" and was_processed:
             broker = broker._replace(passed=broker.passed | {event})
         state = self._with(state, step.site, broker)._replace(copies=state.copies - {copy})
+        # A further copy of an acknowledged event is acknowledged at once.
         return self._receive_ack(state, copy) if event in broker.acked else state
 
     def _number(self, state: FailoverState, step: FailoverStep) -> FailoverState:
@@ -454,7 +470,7 @@ class Effects:
         else:
             numbers = ()
             for subscriber in self.model.watched:
-                number = 0
+                number = 0  # Numbers start at 1, so this means none.
                 is_subscribed = self.model.script[event][1] in self.model.world.members[subscriber].subscribes
                 if is_subscribed and self.model.knows_subscriptions(step.term):
                     state, number = self._assign_number(
@@ -496,6 +512,7 @@ class Effects:
             member = self.model.world.members[subscriber]
             if not topics & member.subscribes:
                 continue
+            # A clash on the link (from, to) affects only the subscribers behind `to`.
             if counter[0] == "link" and int(counter[1]) in self.model.world.path(int(counter[2]), member.site):
                 continue
             if counter[0] == "subscriber" and counter[1] != subscriber:

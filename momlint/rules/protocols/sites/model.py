@@ -5,6 +5,10 @@ tuple indices. `SiteTree` computes the paths and distances between the sites.
 
 docs/routed/check-event-ordering.md describes the protocol. The engines `explore` and `smt` share only `FailoverModel`,
 its steps and its counterexamples, which `replay` validates.
+
+A site has one active broker at a time, and its *term* numbers those brokers from 0. With ordering, a site processes an
+event only after all lower numbers of the same *counter*. `Numbering` says what has a counter: each publisher, each
+link, the sequencer, or each subscriber at the sequencer. Other modules call a `FailoverModel` ``world``.
 """
 
 from __future__ import annotations
@@ -297,6 +301,11 @@ def read(loaded: LoadedTopology) -> ParsedDesign:
 
 
 class _Read:
+    """Reads one design, and collects its input errors in `drafts`.
+
+    `sites` must run first, because it fills `index`, the number of each site. `lost` holds the unreadable sections.
+    """
+
     def __init__(self, loaded: LoadedTopology) -> None:
         assert loaded.topology is not None
         self.topology = loaded.topology
@@ -528,7 +537,8 @@ class FailoverStep(NamedTuple):
     Term 0 is the site's first broker, and each failover adds 1.
 
     `other` and `other_term` identify the sender (for take, and for turn with per-link numbering) or the receiver (for
-    send). `CLIENT` means the publisher. With per-subscriber numbering, `other` of a turn is the subscriber.
+    send). If the sender is `CLIENT`, `other_term` is the publisher's index in `FailoverModel.members`. With
+    per-subscriber numbering, `other` of a turn is the subscriber.
     """
 
     kind: Kind

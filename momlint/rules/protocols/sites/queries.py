@@ -2,6 +2,10 @@
 
 `FailoverCheck` checks each missing safeguard alone, with all others enabled, so that every violation has one cause. It
 then checks together those that are harmless alone, and records how each query was decided.
+
+Suppose that a design lacks ``counters``, ``seen`` and ``retransmit``. It gets three queries, each with one *cause*. If
+only the first finds a fault, a fourth query lacks the other two safeguards together. A ``world`` is the model of one
+query. The search calls a *tick* regularly, which raises an exception to stop it at a limit.
 """
 
 from __future__ import annotations
@@ -50,6 +54,7 @@ _UNSAFE_SETTINGS = {
     "acknowledge": "with `acknowledge: before-forwarding`",
     "retransmit": "with `retransmit: false`",
 }
+#: The safeguards that are items of `replicate`. Each other one has its own key in `delivery`.
 _ENTRY = {"counters": "replicate", "subscriptions": "replicate", "seen": "replicate"}
 
 #: z3 resource units for a query.
@@ -133,6 +138,7 @@ class FailoverCheck(DesignCase, BoundedCheck):
         """Return the replication, acknowledgement and retransmission safeguards that the topology turns off."""
         assert self.design.settings is not None
         safe = self.design.settings.safeguards
+        # A safeguard is off if disabling it changes nothing.
         return [name for name, fields in _MISSING.items() if replace(safe, **fields) == safe]
 
     def violations(self) -> list[FailoverViolation]:
@@ -164,6 +170,7 @@ class FailoverCheck(DesignCase, BoundedCheck):
         return phrase("failover-bound", events=events, s=plural, of=of_publishers, crashes=failing)
 
     def _ask(self, violations: list[FailoverViolation]) -> None:
+        """Run the queries. They extend `violations` in place, so a time limit keeps those already found."""
         world = self.world()
         if world is None:
             return
@@ -174,6 +181,7 @@ class FailoverCheck(DesignCase, BoundedCheck):
             violations += caused
             if not caused:
                 harmless.append(name)
+        # If no safeguard is missing, this is the only query, and checks the design as it is.
         if len(harmless) > 1 or not missing:
             violations += self._without(tuple(harmless))
 
@@ -194,6 +202,7 @@ class FailoverCheck(DesignCase, BoundedCheck):
         self.engines.add(EXPLORER)
         counterexamples = self._explore(causes, world)
         if self.request.engine == "auto" and size(world) <= SMALL:
+            # The search may have missed further faults, so ask the solver only for those found, if there are any.
             solve = partial(self._solve, world, tuple(counterexamples) or FAULTS, CROSS_CHECK_RLIMIT)
             self._cross_check(counterexamples, solve, partial(replay, world), set)
         return counterexamples
@@ -205,6 +214,8 @@ class FailoverCheck(DesignCase, BoundedCheck):
             return counterexamples
         # The design has already failed, so further faults get only a small budget.
         for fault in _EXTRA_FAULTS:
+            # The rules that have a counterexample. A loss does not count, because `_replay_all` prefers a reused
+            # number.
             replayed = {_code(known, causes) for known in counterexamples if known != "lost"}
             if fault not in counterexamples and can_occur(world, fault) and _code(fault, causes) not in replayed:
                 left = iter(range(_EXTRA_TICKS))
@@ -289,6 +300,8 @@ def describe_causes(causes: tuple[str, ...]) -> str:
 
 
 class _FindingBuilder:
+    """Describes one violation. It translates the indices of sites, terms, clients and events back to names."""
+
     def __init__(self, case: FailoverCheck, violation: FailoverViolation) -> None:
         design = case.design
         assert design.sites is not None
@@ -422,9 +435,9 @@ def size(world: FailoverModel) -> int:
 
 
 def can_occur(world: FailoverModel, fault: Fault) -> bool:
-    """Return whether the delivery settings leave this kind of fault possible.
+    """Return whether it pays to search for this kind of fault, once the design has failed with another.
 
-    With `fifo`, lost counters delay or lose events. They broke the order in none of 67 random designs.
+    This is a heuristic. With `fifo`, lost counters delay or lose events, and random designs have shown no wrong order.
     """
     safe = world.safeguards
     if fault == "number":

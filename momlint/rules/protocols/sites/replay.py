@@ -2,6 +2,13 @@
 
 This interpreter follows the protocol in docs/routed/check-event-ordering.md without any state-space reduction. It
 shares only the data model with the search engines.
+
+`model` describes the kinds of step. A site has one active broker at a time, and its *term* numbers those brokers from
+0. The sequence numbers of a copy are a dictionary with these keys:
+
+- ``link``: its number on the last link, or its publisher's number.
+- ``number``: the sequencer's number for all subscribers. ``for 3`` is its number for the subscriber with index 3.
+- ``asked``, ``none``: markers, see `FailoverReplay._number`.
 """
 
 from __future__ import annotations
@@ -58,13 +65,16 @@ class FailoverReplay:
     def __init__(self, world: FailoverModel, script: tuple[tuple[int, str], ...]) -> None:
         self.world = world
         self.script = script
+        #: Each site's brokers by term. The last one is active.
         self.sites: list[list[_Broker]] = [[_Broker()] for _ in world.parents]
         self.in_transit: list[_Copy] = []
         self.published: list[int] = []
+        #: The events whose publisher has received an acknowledgement.
         self.confirmed: set[int] = set()
         self.got: dict[int, list[int]] = {
             number: [] for number, member in enumerate(world.members) if member.subscribes
         }
+        #: All (event, number) assignments of each counter, including those that a standby has forgotten.
         self.given: dict[str, list[tuple[int, int]]] = {}
         self.failed = 0
         self.clock = 0
@@ -260,6 +270,7 @@ class FailoverReplay:
         )
 
     def _is_handled(self, site: int, term: int, event: int) -> bool:
+        """Return whether a broker has processed an event, or its counter is already past the event's number."""
         active = self.sites[site][term]
         turns = self._turns(site, term, event)
         over = [number <= active.counters.get(counter, 0) for counter, number, _, _ in turns if counter]
@@ -328,6 +339,7 @@ class FailoverReplay:
             else:
                 sent = self.sites[source][source_term].sent[event, site]
             lost.append(_Copy(event, (source, source_term), (site, step.term), numbers, sent))
+        # `lost` starts with the copies in transit. Only those appear as lost in the trace.
         in_transit = len(lost) - len(failed.taken)
         self.sites[site].append(successor)
         for number, copy in enumerate(lost):
@@ -453,6 +465,7 @@ def replay(world: FailoverModel, trace: FailoverCounterexample) -> list[Replayed
     counterexample is invalid.
     """
     run = FailoverReplay(world, trace.script)
+    # The sites and subscribers that the trace covers. The search may have left out all others.
     inside = {step.site for step in trace.steps if step.site >= 0}
     inside |= {step.other for step in trace.steps if step.kind == "send"}
     inside |= {world.members[subscriber].site for subscriber in trace.subscribers}

@@ -10,7 +10,16 @@ The code uses the template's letters, because they form the names of solver vari
 - `k` is a term: the number of failovers at a site, which identifies its broker. `i` and `j` are terms of the sequencer.
 
 For example, ``f_s_k`` is true if that broker fails, at the time ``tf_s_k``. ``dl_ID`` is true if a processing step
-delivers its event, at the time ``tu_ID``. ``wants_e_x`` is true if `x` subscribes to the topic of `e`.
+delivers its event, at the time ``tu_ID``. ``wants_e_x`` is true if `x` subscribes to the topic of `e`. The other
+variables that this module names are:
+
+- ``o_e_I``: event `e` is the `_Option` I. ``same_d_e``: two events have the same publisher.
+- ``edge_e_u_s``: the route of `e` leads from `u` to `s`.
+- ``own``, ``ln``, ``nm``: the number of an event from its publisher, on a link, and from the sequencer.
+- ``giv_e_j``, ``g_e_j``: whether the sequencer's broker `j` numbers `e`, and the number that it gives.
+- ``fu_e_u_T``: site `u` processes `e` with the `_NumberTable` T.
+- ``snd``, ``tk``, ``nb``, ``tr``, ``ak``: a send, take, number, turn or ack happens. `_possible_steps` gives its time.
+- ``c_s_k``: the failure is a crash, and not a false suspicion.
 """
 
 from __future__ import annotations
@@ -88,6 +97,11 @@ def decide(
 
 
 class _Script:
+    """Builds the script for one model, and turns the solver's answers into counterexamples.
+
+    The template calls the methods under "model elements" to name variables and to build parts of formulas.
+    """
+
     def __init__(self, world: FailoverModel) -> None:
         self.world = world
         self.safe = world.safeguards
@@ -106,20 +120,25 @@ class _Script:
         )
         self.subscribers = [subscriber for subscriber, member in enumerate(world.members) if member.subscribes]
         self.checked = [subscriber for subscriber in self.subscribers if world.members[subscriber].checked]
+        #: The brokers that may fail.
         self.failures = [(s, k) for s in self.sites for k in range(world.spare[s])]
         self.items = list(self._items())
+        #: The processing steps by (event, site, term).
         self.at: dict[tuple[int, int, int], list[_Item]] = {}
         self.of_site: dict[int, list[_Item]] = {s: [] for s in self.sites}
         for item in self.items:
             self.at.setdefault((item.e, item.s, item.k), []).append(item)
             self.of_site[item.s].append(item)
+        #: The instances of each fault except a loss, which the template states itself.
         self.order_cases = {fault: list(self._cases(fault)) for fault in ("twice", "number", "order")}
         step_count = len(self.events) * (len(self.sites) * 6 + 4) + world.bound.crashes * 3
+        #: The number of bits in a timestamp.
         self.width = max(5, step_count.bit_length())
 
     # -- model elements -----------------------------------------------------------------------------------------------
 
     def terms(self, s: int) -> range:
+        """Return the terms that a site can reach."""
         return range(self.world.spare[s] + 1)
 
     def sources(self, s: int) -> list[_Source]:
@@ -153,7 +172,7 @@ class _Script:
         return ["0"]
 
     def given_terms(self) -> list[int]:
-        """Return the indices of the sequencer's brokers that start numbering events from scratch."""
+        """Return the terms of the sequencer that start numbering from scratch. Replicated counters start only once."""
         return [0] if self.safe.counters else list(self.terms(self.world.sequencer))
 
     def by(self, j: int, time: str) -> str:
@@ -233,9 +252,11 @@ class _Script:
         ]
 
     def labels(self, e: int, s: int, k: int) -> list[str]:
+        """Return a variable for each of `given_terms`, which is true if this broker has its numbers for `e`."""
         return [f"lab_{e}_{s}_{k}_{j}" for j in self.given_terms()]
 
     def chosen(self, e: int, options: Iterable[_Option]) -> list[str]:
+        """Return a variable for each of the `options`, which is true if event `e` is that option."""
         return [f"o_{e}_{option.number}" for option in options]
 
     # -- faults -------------------------------------------------------------------------------------------------------
@@ -397,6 +418,7 @@ class _Script:
         return tuple(dict.fromkeys(case.events)), case.subscribers
 
     def _moment(self, model: SolverModel, time: str) -> int:
+        """Read a timestamp from the Booleans that the template declares for its bits."""
         return sum(1 << bit for bit in model.true([f"{time}_b{bit}" for bit in range(self.width)]))
 
     def _possible_steps(self, model: SolverModel) -> Iterator[tuple[str, str, FailoverStep]]:
@@ -405,6 +427,7 @@ class _Script:
             crashed = bool(model.true([f"c_{s}_{k}"]))
             yield f"f_{s}_{k}", f"tf_{s}_{k}", FailoverStep("crash" if crashed else "suspect", site=s, term=k)
         for e in self.events:
+            # The publisher of the event, or nothing if the run does not publish it.
             home = [option.publisher for option in self.options if model.true([f"o_{e}_{option.number}"])]
             for s in self.sites:
                 for source in self.sources(s):
@@ -431,6 +454,7 @@ class _Script:
                     yield f"tr_{item.id}", f"tu_{item.id}", self._turn(item, home)
 
     def _failed_before(self, model: SolverModel, s: int, k: int, name: str) -> bool:
+        """Return whether broker `k` of site `s` has taken over before the copy `name` is sent."""
         failed = bool(model.true([f"f_{s}_{k - 1}"]))
         return failed and self._moment(model, f"tf_{s}_{k - 1}") < self._moment(model, f"ts_{name}")
 

@@ -5,7 +5,11 @@ keeps only the sites between the subscriber, the publishers and the sequencer. E
 
 `SliceModel` precomputes the routes of a slice, and answers queries about its immutable states. An event is an index
 into `script`, which holds its publisher and topic. A site has one active broker at a time, and its *term* numbers those
-brokers from 0.
+brokers from 0. Publishers and subscribers are indices into ``world.members``, and an event's *home* is the site of its
+publisher. A broker *takes* a copy when it receives it, and has a *turn* when it processes the event.
+
+For example, suppose that one event travels from its home s1 through s2 to a subscriber at s3. With one crash, and a
+standby at each site, there are three slices: s1, s2 or s3 may fail. They leave out the sites outside that path.
 """
 
 from __future__ import annotations
@@ -26,7 +30,10 @@ FaultInstance: TypeAlias = tuple[Fault, tuple[int, ...], tuple[int, ...]]
 
 
 class Slice(NamedTuple):
-    """A part of the state space that is searched separately. `failing` holds (site, maximum failures) pairs."""
+    """A part of the state space that is searched separately.
+
+    `watched` holds the subscribers, and `failing` holds (site, maximum failures) pairs.
+    """
 
     script: Script
     watched: tuple[int, ...]
@@ -111,6 +118,7 @@ class SliceModel:
             for site in self.sites
         }
         self.total = world.order == "total"
+        #: Whether an event is lost if its receiver fails while it is in transit.
         self.lazily = not self.safe.retransmit
 
     def is_monotonic(self) -> bool:
@@ -159,6 +167,7 @@ class SliceModel:
 
     def overtakes(self, state: FailoverState, copy: EventCopy) -> bool:
         """Return whether an event in transit would overtake an earlier one on an ordered channel."""
+        # The fields 1 to 4 are the sender and the receiver, which identify the channel.
         return self.safe.ordered and any(other.place < copy.place and other[1:5] == copy[1:5] for other in state.copies)
 
     def numberable(self, state: FailoverState, site: int) -> list[int]:
@@ -167,6 +176,7 @@ class SliceModel:
             return []
         broker = self.active(state, site)
         numbered = {event for event, _ in broker.numbers}
+        # A publisher's events are numbered in order. The requests of the replaced brokers count too.
         ever = {event for broker in state.brokers[self.at[site]] for event, _ in broker.numbers}
         return [
             event
@@ -367,6 +377,7 @@ def _key(world: FailoverModel, part: Slice) -> object:
             events_at.get(other, 0) == events_at.get(site, 0) for other in world.neighbours(site) if other in inside
         )
     }
+    # For each two roles, the sites between them: how often each may fail, and which events reach it.
     paths = tuple(
         tuple(
             (fails.get(site, 0), events_at.get(site, 0))
@@ -375,6 +386,7 @@ def _key(world: FailoverModel, part: Slice) -> object:
         )
         for role, other in combinations(roles, 2)
     ) or ((fails.get(roles[0], 0), 0),)
+    # Renumber the publishers, and replace each topic with the watched subscribers that want it.
     names = {publisher: at for at, publisher in enumerate(dict.fromkeys(publisher for publisher, _ in script))}
     events = tuple(
         (names[publisher], tuple(topic in world.members[subscriber].subscribes for subscriber in watched))
@@ -385,7 +397,13 @@ def _key(world: FailoverModel, part: Slice) -> object:
 
 
 class EventCopy(NamedTuple):
-    """An event in transit from a broker or publisher to a broker. `place` is its position in an ordered channel."""
+    """An event in transit from a broker or publisher to a broker.
+
+    - `source`, `source_term`: the sending site and its term, or `CLIENT` and the publisher.
+    - `site`, `term`: the receiving broker.
+    - `numbers`: the number on this link, the sequencer's number, or one number for each watched subscriber.
+    - `place`: its position in an ordered channel.
+    """
 
     event: int
     source: int
@@ -429,6 +447,8 @@ class FailoverState(NamedTuple):
     - `slow`: the (site, term) of each falsely suspected broker.
     - `given`: all (counter, event, number) assignments, tracked only if counters are not replicated.
     - `got`: the events that each watched subscriber has received.
+    - `copies`: the events in transit.
+    - `confirmed`: the events whose publisher has received an acknowledgement.
     """
 
     brokers: tuple[tuple[SiteBrokerState, ...], ...]
