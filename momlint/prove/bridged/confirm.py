@@ -11,6 +11,9 @@
 The graph engine states its answer as claims. Each method of `CrossCheck` unrolls a topic class into a `HopGraph`, asks
 the solver for a counterexample to the claims, and caches the answer, because many classes have the same flow.
 A *flow* is such a graph: it has a node for each hop that a message can take, and each path is one copy.
+
+A *spot* is a broker with the name that a topic has there. `momlint.solvers.bridged.flow` numbers the *nodes* of a flow.
+Each method of `CrossCheck` that confirms a claim goes through `_ask`, which counts the query and handles the limits.
 """
 
 from __future__ import annotations
@@ -143,12 +146,14 @@ class Queries:
             self.asked += 1
             self.confirmed += is_confirmed
         elif self.alike[fingerprint] and not is_confirmed:
+            # An earlier query with this fingerprint was counted as confirmed, and that no longer holds for all.
             self.confirmed -= 1
         if fingerprint is not None:
             self.alike[fingerprint] = is_confirmed and self.alike.get(fingerprint, True)
 
     def add(self, other: Queries) -> None:
         """Add the queries of another part of the analysis."""
+        # Both parts may have counted one fingerprint, so the queries that have one are counted again.
         self.asked += other.asked - len(other.alike)
         self.confirmed += other.confirmed - sum(other.alike.values())
         for fingerprint, is_confirmed in other.alike.items():
@@ -224,6 +229,7 @@ class CrossCheck:
         def agrees() -> bool:
             flow, first_hop, crossed, numbered = _unroll_claims(net, topic_class, claims)
             origins = dict.fromkeys(origin for claim in claims for origin in claim.origins)
+            # The order of arrival decides where the message gets. The encoding of orders has no budgets.
             if meets_race(net, topic_class):
                 if has_budget:
                     raise _NotEncoded
@@ -245,6 +251,7 @@ class CrossCheck:
             budget = None if time_limit is None else time_budget(net, origins, crossed, len(flow.sources), time_limit)
             key = flow, arriving, absent, counted, hops or 0, budget
             if key not in self._required:
+                # All claims in `arriving` hold if `missed` has no model. Claim N in `absent` holds if `aN` has one.
                 session = self._open(flow.requirement_script(*key[1:]))
                 are_absent = (session.find(name) is not None for name in named("a", range(len(absent))))
                 self._required[key] = (not arriving or session.find("missed") is None) and all(are_absent)
@@ -316,6 +323,7 @@ class CrossCheck:
                     raise GaveUp(phrase("search-too-large"))
                 self._outage_nodes += len(flow.sources)
                 session = self._open(query.script())
+                # `cN` has a model if an origin of claim N can miss one of its targets.
                 arriving = named("c", (index for index, claim in enumerate(plain) if claim.arrives))
                 lost = named("c", (index for index, claim in enumerate(plain) if not claim.arrives))
                 are_lost = (session.find(name) is not None for name in lost)
@@ -407,7 +415,11 @@ class CrossCheck:
         properties: Sequence[Property] = (Property.FAULT_TOLERANCE,),
         fingerprint: int | None = None,
     ) -> None:
-        """Count a query of some properties, and run `agrees` if the solver is enabled. `subject` describes it."""
+        """Count a query of some properties, and run `agrees` if the solver is enabled. `subject` describes it.
+
+        `agrees` returns whether the solver confirms the graph engine. If the solver gives up, the graph engine's answer
+        stands unconfirmed. ``--engine smt`` then also records the query as undecided.
+        """
         engine_use = BY_GRAPH
         try:
             if self.engines.engine not in ("auto", "smt"):
@@ -428,7 +440,14 @@ class CrossCheck:
             add_engine_use(self.queries.engine_uses, properties, engine_use)
 
     def _agrees(self, net: BridgedNetwork, topic_class: TopicClass, claim: ClassOutcome, topic: Rewritten) -> bool:
-        """Return whether the solver finds the same loops, arrivals and duplicates as the graph engine's `claim`."""
+        """Return whether the solver finds the same loops, arrivals and duplicates as the graph engine's `claim`.
+
+        Both engines must first reach the same spots. The query then depends on the claim:
+
+        - If deduplication may drop a copy, and the claim has no loop, the solver checks the counts in all orders.
+        - If the claim has a loop, the solver must find one among the hops to the spots of its first cycle.
+        - Otherwise the solver must find no loop, and the same spots with two copies.
+        """
         flow, spots, grows, hops = unroll_hops(net, topic_class, [(topic_class.origin, topic)])
         # The claim omits a dropped copy that returns to its origin.
         start = topic_class.origin, topic
@@ -465,6 +484,7 @@ class CrossCheck:
             query, spots = order_query(net, flow, [start], hops)
             counts = [claim.arrivals.get(spot, 0) + (spot == start) for spot in spots]
             return self._agrees_on_orders(net, hops, query, [single_copy_claim(counts)])
+        # The flow only tells one copy from several. For a small class, a second encoding confirms the exact counts.
         is_small = self.engines.engine == "smt" and topic == _UNCHANGED and sum(copies) <= _MAX_ENUMERATED
         if is_small and not (grows or has_choice) and (flow, copies) not in self._enumerated:
             if smt.decide(net, topic_class, self.engines.solver, self.engines.timeout) != (False, claim.arrivals):
@@ -474,6 +494,7 @@ class CrossCheck:
 
     def _has_plain_cycle(self, query: OrderQuery) -> bool:
         """Return whether a flow from one origin has a cycle without a ``deduplicated`` hop."""
+        # A deduplicated hop that follows only the origin, node 0, is on no cycle.
         sources = tuple((0,) if node in query.droppable else preceding for node, preceding in enumerate(query.sources))
         key = HopGraph(sources, ()), False
         if key not in self._answers:
@@ -495,7 +516,10 @@ class CrossCheck:
         return agrees
 
     def _solve(self, flow: HopGraph, counting: bool) -> list[int] | None:
-        """Return the spots that receive two copies, or None if the flow loops."""
+        """Return the numbers of the spots that receive two copies, or None if the flow loops.
+
+        Without `counting`, the list is empty.
+        """
         if not any(flow.sources):
             return []
         session = self._open(flow.script(counting=counting), most_true=not counting)
@@ -525,6 +549,7 @@ def _fingerprint(net: BridgedNetwork, topic_class: TopicClass, starts: Iterable[
 
     It serves only to count queries. The solver still answers each query whose script is new.
     """
+    # Number the spots in breadth-first order, and list the two numbers of each step.
     spots = [*dict.fromkeys(starts)]
     numbers = {spot: number for number, spot in enumerate(spots)}
     edges = []

@@ -1,6 +1,18 @@
 """Records which link filters the published topics use, for the findings about unused filters and wrong prefixes.
 
 A filter is *shadowed* if earlier filters of the same link match all its topics.
+
+For example, a link has the filters ``a/#``, ``a/b`` and ``c/#``, and only ``a/b`` is published. The first filter is
+used, the second is shadowed, and the third is unused.
+
+`FilterUsage.unused` has three sources, and uses the first that applies:
+
+- If a reduced topology may carry any topic, or its search is incomplete, only the shadowed filters count as unused.
+- In another reduced topology, `_taken` follows each published topic by name. That may decide a whole link.
+- Otherwise `_used` reads the steps of the topic classes.
+
+A *shared* class comes from `Outcomes.coverage`. It is followed from all its publishers at once, and has the origin -1.
+It may omit the *shortened* arcs, whose receivers have no use for it (see `FilterIndex.skip_dead_ends`).
 """
 
 from __future__ import annotations
@@ -36,6 +48,7 @@ class _Arrival(NamedTuple):
 
     topic_class: TopicClass
     topic: Rewritten
+    #: The lowest hop counters of those messages, each packed as in `Copy.hops`.
     hop_counts: Sequence[int]
 
 
@@ -76,6 +89,7 @@ class FilterUsage:
         net, steps = self._net, topic_class.steps
         has_exact_hops = topic_class.origin >= 0 or not net.most_hops
         if has_exact_hops and all(net.guards[broker].passes_on or broker == topic_class.origin for broker, _ in steps):
+            # The steps already respect the hop limits, so a count of 0 excludes nothing more.
             return dict.fromkeys(steps, (0,))
         senders = [(spot, 0) for spot in steps if self._is_published_at(topic_class, spot)]
         reached = {spot: [hops] for spot, hops in senders}
@@ -285,6 +299,7 @@ class FilterUsage:
         """Compute `shadows`. Two indexes select the earlier filters that could cover each one."""
         patterns = [entry.pattern for entry in entries if entry.pattern is not None]
         prefixes = sorted(map(prefix_of, patterns))
+        # In sorted order, a prefix that begins another one also begins the next.
         if not any(map(overlap, prefixes, prefixes[1:])):
             return {}
         shadows = {}

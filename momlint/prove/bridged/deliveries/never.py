@@ -4,6 +4,9 @@ With the links ``a → b → c`` and ``never: [c]``, the search lists the copies
 publishers. The copy at ``c`` is a violation. One possible copy suffices, whereas a delivery must be certain.
 
 `ForbiddenCopies` judges the copies that links forward, and `leaking_streams` those that a JetStream stream delivers.
+
+A set of publishers, such as `publishers`, `origins` or `sources`, is an `int` with one bit for each broker. `source` is
+the number of one broker. A *reader* is a client in ``never``.
 """
 
 from __future__ import annotations
@@ -44,7 +47,10 @@ _MAX_STATES: Final = 20_000
 
 
 class ForbiddenCopies:
-    """Adds the forbidden copies of one requirement to a verdict."""
+    """Adds the forbidden copies of one requirement to a verdict.
+
+    Call `judge` for each topic class, and then `saturate` if it `needs_saturation`.
+    """
 
     def __init__(
         self, requirement: Requirement, verdict: DeliveryVerdict, cross_check: CrossCheck | None, share: SolverShare
@@ -103,6 +109,7 @@ class ForbiddenCopies:
         """Record the copies of a class that enter a forbidden broker, or start in a cluster with forbidden members."""
         verdict = self._verdict
         arrivals = followed.arrivals
+        # An internal step, such as an exchange, counts as its broker unless `never` lists the step itself.
         named = partial(verdict.net.named_in, self._never)
         leaking, subset = 0, None
         paths: dict[int, FewestLinkPaths] = {}
@@ -149,6 +156,7 @@ class ForbiddenCopies:
         if not spots:
             self._share.confirm_filters(followed)  # The link filters alone keep the class away.
             return
+        # The origins that may reach some of those spots get one claim each. All others share a claim.
         inside = 0
         for broker, _ in spots:
             inside |= origins & self._exempt(named(broker))
@@ -251,6 +259,7 @@ def _reached_openings(
     """Return the openings whose consumers get a message of a requirement."""
     if not openings:
         return []
+    # Treat each opening as a queue at the stream's node, and ask whether the requirement's messages reach it.
     subscribers = []
     for _, store, exposure, _ in openings:
         node, place = net.numbers[store.node], requirement.topic.place

@@ -6,6 +6,10 @@ engine reported as undelivered, one of them has a bug.
 
 The search only explains a fault. It counts its own steps, and does not use the time of the check that found the fault.
 `AlikeCauses` searches only once for the lost messages that differ only in the names of their leaves and topics.
+
+For example, ``a → b → c`` must deliver ``x/1`` to ``c``, but the second link forwards only ``y/#``. The cheapest path
+crosses that link with one change of the kind ``filter``. A *need* is a subscription. The *steps* of a budget are units
+of work, and a `_Step` is the crossing of a link.
 """
 
 from __future__ import annotations
@@ -120,6 +124,8 @@ class _State(NamedTuple):
 
 
 class _Step(NamedTuple):
+    """The state after a link, and the changes that let the message cross it."""
+
     after: _State
     changes: tuple[DeliveryChange, ...]
 
@@ -160,8 +166,10 @@ class RepairSearch:
             for arc in net.arcs:
                 neighbours.setdefault(arc.tail, set()).add(arc.head)
                 neighbours.setdefault(arc.head, set()).add(arc.tail)
+        #: The brokers that a path may only start or end at. Without `skips_leaves` there are none.
         self.leaves = {broker for broker, others in neighbours.items() if len(others) == 1}
         self.leaves |= _surplus_twins(neighbours)
+        #: Whether a state's next steps depend only on its broker, its topic and its incoming connection.
         self.is_memoryless = skips_leaves and not net.most_hops and not net.remembers
         #: The one-way arcs into each broker. The search may cross them backwards, at the cost of a change.
         self.ins: list[list[Arc]] = [[] for _ in net.names]
@@ -175,6 +183,7 @@ class RepairSearch:
         #: The numbered arcs from or into a broker, by the leaf at their other end. None stands for all other brokers.
         self._arcs_by_leaf: dict[tuple[int, bool], dict[int | None, list[tuple[int, Arc]]]] = {}
         self.wholes: dict[Pattern, Constraint] = {}
+        #: The results of `_finds_subscription`, by its arguments.
         self.demands: dict[tuple[int, int, int, Tokens], bool] = {}
         #: Whether the latest `run` ended before any limit.
         self.is_exhaustive = True
@@ -262,6 +271,7 @@ class RepairSearch:
                 changes_by_need[need] = _at_subscriber(changes[at], at.hops, need)
                 open_needs[at.broker].remove(need)
             connections = expanded.setdefault(at[:2], set())
+            # Split horizon bars one connection at most, so arrivals over two connections have tried every step.
             is_repeat = self.is_memoryless and (len(connections) > 1 or at.connection in connections)
             # A path ends at the length limit, at a state that adds no new step, and at any leaf except the origin.
             if at.hops >= self.longest or is_repeat or (at.broker in self.leaves and at is not start):
@@ -415,6 +425,7 @@ class RepairSearch:
     def _finds_subscription(self, sender: int, receiver: int, links: int, topic: Tokens) -> bool:
         """Follow a topic under its changing names for `links` links, counting the one to `receiver`."""
         net = self.net
+        # The most links that were left on arrival at each broker and name.
         ranges: dict[tuple[int, Tokens], int] = {}
         waiting = [(receiver, topic, min(links, self.longest))]
         for broker, name, links_left in waiting:
@@ -430,6 +441,7 @@ class RepairSearch:
                 entry = next((entry for entry in arc.entries if self._meets(entry.pattern, name)), None)
                 if entry is None or entry.deny:
                     continue
+                # A link that always forwards acts as a subscription.
                 if arc.demand_hops is None:
                     return True
                 renamed = entry.renamed(name, glued=net.language.glued)
@@ -483,6 +495,8 @@ class _Message(NamedTuple):
 
 
 class _Searched(NamedTuple):
+    """A finished search, with the `steps` that it took."""
+
     message: _Message
     changes: dict[Need, tuple[DeliveryChange, ...]]
     steps: int
@@ -503,6 +517,7 @@ class AlikeCauses:
         #: The working arcs, in the order in which the search tries them.
         self._arcs = [net.arcs[number] for numbers in net.outs for number in numbers]
         self._directions = {(arc.link, arc.tail) for arc in self._arcs}
+        #: The positions in `_arcs` of the arcs of the core, and of those at each leaf.
         self._core: list[int] = []
         self._at_leaf: dict[int, list[int]] = defaultdict(list)
         for position, arc in enumerate(self._arcs):
@@ -520,7 +535,11 @@ class AlikeCauses:
         self._searched: dict[Hashable, _Searched] = {}
 
     def run(self, origin: int, topic: Tokens, needs: Sequence[Need]) -> dict[Need, tuple[DeliveryChange, ...]]:
-        """Map each subscription to the fewest changes that deliver `topic` to it from `origin`."""
+        """Map each subscription to the fewest changes that deliver `topic` to it from `origin`.
+
+        A message that has no shape gets its own search. So does one whose shape was searched with more steps than are
+        now allowed.
+        """
         search = self._search
         ends = [origin, *(need.broker for need in needs)]
         leaves = [broker for broker in dict.fromkeys(ends) if broker in search.leaves]

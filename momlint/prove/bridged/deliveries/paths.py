@@ -2,6 +2,9 @@
 
 `delivering_paths` lists the paths for a certificate, and `delivering_arcs` finds every arc that a message may need.
 `LostStreams` finds the routes whose paths need a stream in an unprotected cluster.
+
+A set of brokers is an `int` with one bit for each. A *way* picks one broker for each link address that may lead to
+several. A cluster is *unprotected* if the topology file accepts its loss.
 """
 
 from __future__ import annotations
@@ -41,6 +44,7 @@ def delivering_paths(net: BridgedNetwork, most: int) -> dict[str, list[list[int]
     result = _shortest_paths(net, most)
     if not net.topology.has_address_choices:
         return result
+    # Each way numbers its arcs differently. Their first three fields, (link, tail, head), identify them in all.
     numbers = {(arc.link, arc.tail, arc.head): number for number, arc in enumerate(with_every_end(net).arcs)}
     paths_by_key = {key: {*map(tuple, paths)} for key, paths in result.items()}
     traffic = (
@@ -96,6 +100,7 @@ def _shortest_paths(net: BridgedNetwork, most: int) -> dict[str, list[list[int]]
                 arc_paths.update(
                     (tuple(step.arc for step in paths.to_nearest([spot])), None) for spot in nearest.values()
                 )
+        # The links of clients come after the arcs of `net`.
         between_brokers = {tuple(arc for arc in path if arc < len(net.arcs)) for path in arc_paths}
         result[requirement.topic.name] = sorted(list(path) for path in between_brokers if path)
     return result
@@ -139,6 +144,7 @@ class LostStreams:
         server = scenario.homes.get(consumer, scenario.normal.owners[consumer])
         if server is None:
             return 0
+        # A cluster is lost if all its brokers are down, or if a tolerated failure cuts them all off from the server.
         linked, working, lost = self._sources[server], ~bit_set(scenario.down), 0
         for brokers in self._holders:
             if not brokers & working or (not brokers & linked and is_tolerated(scenario)):
@@ -193,6 +199,7 @@ def classes_on_all_paths(
 
     The search ends after the first scenario in which the caller `is_done`.
     """
+    # The further arcs that other picks of an address would give.
     picked = with_every_end(net).arcs[len(net.arcs) :]
     # Only a failure that moves a link or a client gives a route another path.
     movable = movable_brokers(net).union(net.topology.with_hosted(net.topology.takeover))

@@ -446,6 +446,7 @@ def combined(ways: Ways, verdicts: Sequence[tuple[Way, DeliveryVerdict]]) -> Del
 
 
 def _union(routes: Iterable[Mapping[Key, int]]) -> dict[Key, int]:
+    """Join the bit sets of publishers that several verdicts have for each route."""
     union: dict[Key, int] = {}
     for publishers_of in routes:
         for key, publishers in publishers_of.items():
@@ -482,6 +483,7 @@ def _losses(ways: Ways, verdicts: Sequence[tuple[Way, DeliveryVerdict]]) -> Iter
     for number, (way, verdict) in enumerate(verdicts):
         for loss in verdict.lost:
             key = loss.requirement.topic.name, loss.subscriber
+            # The publishers that lose the route in every way. The first way reports them, and no choice is to blame.
             always = reduce(and_, (other.undelivered.get(key, 0) for _, other in verdicts))
             if number == 0 and loss.publishers & always:
                 yield loss._replace(publishers=loss.publishers & always)
@@ -505,6 +507,7 @@ def _blame(ways: Ways, failing: Way, working: Iterable[Way], source: int, target
     differences = [
         [name for name in sorted({*failing, *way}) if failing.get(name, 0) != way.get(name, 0)] for way in working
     ]
+    # Prefer the choices that can affect this route. A way omits each choice whose pick is 0.
     relevant = ways.dependence.between(source, target) if source >= 0 else set()
     narrowed = [[name for name in names if name in relevant] or names for names in differences]
     return located(ways.choices[min(narrowed, key=len)[0]].cause, place)
@@ -551,6 +554,7 @@ def missing_in_some_way(outcomes: Outcomes) -> list[UndeliveredMessage]:
         if not after.finished:
             raise TooLarge
         by_way.append((way, [*missing(after)]))
+    # As in `_losses`, a subscription that fails in every way keeps its plain finding. Any other blames a choice.
     keys = [{*map(_route, messages)} for _, messages in by_way]
     always = set.intersection(*keys)
     result = [message for message in first if _route(message) in always]

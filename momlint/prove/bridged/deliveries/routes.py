@@ -11,6 +11,10 @@ For each topic class and subscriber, `RequiredRoutes` compares four sets of publ
 Each set contains the next, so ``^`` is the difference. `long_copies` then finds the routes on which no single copy
 meets all budgets, and `SlowRoutes` those that exceed ``max_latency_ms``. `SolverShare` selects what the solver
 confirms. A subscriber is its position in the requirement, which the code calls `number`.
+
+A set of publishers is an `int` with one bit for each broker, and `source` is the number of one broker. A mapping from
+`int` to `int`, such as `routes`, gives that set for each subscriber. *Twins* are edge brokers that differ only in their
+names.
 """
 
 from __future__ import annotations
@@ -136,6 +140,8 @@ class RequiredRoutes:
     """Adds the violated routes of one requirement to a verdict.
 
     `connected` takes the requirement's key and a broker, and returns the publishers that must reach that broker.
+
+    Call `judge` for each topic class, and then `saturate` if it `needs_saturation`.
     """
 
     def __init__(
@@ -155,6 +161,7 @@ class RequiredRoutes:
         self._worst_time: Time = 0
         #: The topics of the class that is being judged. Saturation has no classes.
         self._subset: TopicSubset | None = None
+        #: The pairs of a class and a subscriber that `_subscribers_to_judge` has omitted, for `_MAX_DETAILS`.
         self._skipped_pairs = 0
         #: ``max_latency_ms`` in the topology's unit of time, if the requirement has it.
         self.latency_budget = time_limit(verdict.net, requirement.topic)
@@ -186,6 +193,7 @@ class RequiredRoutes:
         reach = _ClassReach(self._verdict.net, followed, self._requirement.topic.max_hops)
         may_arrive_later = bool(followed.arrivals.search.growth) and not is_final
         claims = _Claims()
+        # The publishers of each subscriber, for the budgets. `optional` has those from `_judge_optional_hops`.
         certain: dict[int, int] = {}
         within_hops: dict[int, int] = {}
         optional: dict[int, int] = {}
@@ -280,6 +288,7 @@ class RequiredRoutes:
         if not claims.too_far and reach.sufficient_hops is not None:
             # Fewer links make the query smaller, but the graph engine must not raise the limit.
             max_hops = min(reach.sufficient_hops, max_hops)
+        # A route that is too far must not arrive within the limit, but must arrive without one.
         confirm([*deliveries, *claims.too_far], max_hops)
         arriving_without_limit = [claim._replace(arrives=True) for claim in claims.too_far]
         confirm([*claims.lost, *arriving_without_limit])
@@ -360,7 +369,11 @@ class RequiredRoutes:
             self._record_loss(number, publishers, followed.topic_class.example, diversion=diversion)
 
     def _record_blocked(self, followed: Followed, number: int, publishers: int) -> None:
-        """Record publishers from which no link brings a class under a name that satisfies a subscriber."""
+        """Record publishers from which no link brings a class under a name that satisfies a subscriber.
+
+        Each publisher gets the first cause that applies: the client may not read the name, a choice keeps the message
+        from the queue, or the message does not arrive.
+        """
         subscriber = self._requirement.subscribers[number]
         topic_class = followed.topic_class
         spots = followed.arrivals.spots
@@ -478,6 +491,7 @@ def long_copies(
 
 def _far_targets(net: BridgedNetwork, followed: Followed, max_hops: int) -> dict[int, list[BrokerTopic]]:
     """Return the spots of each subscriber that may get a copy after more than `max_hops` hops."""
+    # Both are upper bounds, so the lower one holds.
     bounds = _hops_by_spots(net, followed), _hops_by_states(followed.arrivals)
     targets = {}
     for number, spots in followed.accepted.items():
@@ -540,6 +554,7 @@ class SlowRoutes:
         self.worst_time = limit
         self._net, self._followed, self._arriving, self._limit = net, followed, arriving, limit
         self._times = RouteTimes(net, followed.topic_class, followed.arrivals, followed.accepted)
+        #: The publisher's broker and the subscriber's position.
         self._worst_route = 0, 0
         for time, subscriber, origins in self._times.latencies():
             slow = origins & arriving.get(subscriber, 0) if time > limit else 0
@@ -642,7 +657,11 @@ class SolverShare:
             cross_check.filters(net, followed.topic_class, borders)
 
     def _borders(self, followed: Followed) -> list[Border] | None:
-        """Return the arcs that a class could cross if their filters matched, or None if there are too many."""
+        """Return the arcs that a class could cross if their filters matched, or None if there are too many.
+
+        A `Border` holds the arcs that leave a spot of the class, but that the class does not cross. `_arcs_left` limits
+        the arcs of all calls together.
+        """
         net = self._net
         if self._arcs_left < 0:
             return None

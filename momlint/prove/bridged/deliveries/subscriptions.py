@@ -7,6 +7,9 @@ neighbour forwards is then enough, so `LastHop` usually decides. Declared public
 A subscription also fails if it gets a message only under some choices at run time. At a fork, a broker gives each copy
 to only one of several links. A message is `diverted` if some of those choices lead it to a subscription and others do
 not. The order of arrival over ``deduplicated`` links is a choice too.
+
+Start with `missing`. A *need* is a subscription. One that is `required` belongs to an entry of ``topics``, so this
+module skips it. `ExternalSources` follows the messages of the external brokers, which may serve a subscription too.
 """
 
 from __future__ import annotations
@@ -94,8 +97,10 @@ def _unserved(outcomes: Outcomes, external: ExternalSources) -> Iterator[Undeliv
         absent = [] if need.required else _from_classes(outcomes, need, index.candidates(need))
         if absent and not external.serving(need):
             lacking.append(absent)
+    # The message may still arrive after more rounds of a loop, so the loss is not proved.
     if lacking and outcomes.stopped_at_loops:
         raise TooLarge
+    # The reduced search has tried only nearby publishers. Compare them all, if that is affordable.
     if lacking and outcomes.reduction is not None and outcomes.size <= UNREDUCED_UP_TO:
         yield from _unserved(outcomes.unreduced, external)
         return
@@ -212,7 +217,10 @@ def _scope(net: BridgedNetwork) -> FilterIndex:
 
 
 def _from_classes(outcomes: Outcomes, need: Need, analysed: Sequence[AnalysedClass]) -> list[UndeliveredMessage]:
-    """Return the matching messages of other brokers, unless one of them reaches a subscription."""
+    """Return the matching messages of other brokers, unless one of them reaches a subscription.
+
+    If no broker publishes a matching topic, the result is one message with the source -1.
+    """
     absent = []
     for analysed_class in analysed:
         topic_class = analysed_class.topic_class
@@ -292,6 +300,11 @@ def _leading_to_forks(net: BridgedNetwork) -> set[int]:
 
 
 class _Search:
+    """Follows one origin at a time under every choice. A subscription is its position in `net.wanted`.
+
+    With `with_local`, it also covers the subscriptions that a local publisher would satisfy.
+    """
+
     def __init__(self, net: BridgedNetwork, cross_check: CrossCheck | None, *, with_local: bool = False) -> None:
         #: The subscriptions that some message is certain to reach.
         self.served: set[int] = set()
@@ -365,7 +378,10 @@ class LastHop:
         return False
 
     def _confirm(self, number: int, topic: Tokens) -> None:
-        """Have the solver confirm that loop prevention lets a new message cross an arc."""
+        """Have the solver confirm that loop prevention lets a new message cross an arc.
+
+        The query has a class with only that step. It does not depend on the topic, so each arc needs it once.
+        """
         if number not in self._confirmed:
             self._confirmed.add(number)
             arc, same = self._net.arcs[number], Rewritten()
@@ -377,6 +393,8 @@ class LastHop:
         """Return a topic that matches a link filter and probably matches the subscription after remapping."""
         inside = [] if entry.pattern is None else [whole(entry.pattern)]
         if need.pattern is not None and not entry.whole:
+            # Express the subscription for the name before the filter: it has read the added prefix, and skips the
+            # stripped one.
             subscribed = whole(need.pattern)._replace(strip=entry.strip)
             for token in entry.add:
                 subscribed = subscribed._replace(

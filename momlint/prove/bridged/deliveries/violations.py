@@ -1,6 +1,10 @@
 """Defines the records of violated requirements, which a `DeliveryVerdict` collects.
 
 If a route from client to client fails, `stopped_clients` names the client whose link loses the message.
+
+A set of publishers is an `int` with one bit for each broker. `source` and `broker` are the numbers of single brokers. A
+*route* is keyed by the requirement's key and a subscriber, or a forbidden broker or client. A *detail* records which
+topics violate a route, so that a baseline can tell a new violation from an accepted one.
 """
 
 from __future__ import annotations
@@ -199,6 +203,7 @@ class DeliveryVerdict:
                 if rest := group & ~routes.publishers:
                     groups[rest] = [*classes]
                 groups[group & routes.publishers] = [*classes, own]
+        # The groups are disjoint bit sets, so their sum is their union.
         return sum(group for group, classes in groups.items() if not classes or subset.is_within(classes))
 
     def _name_of(self, target: Subscriber | int | ClientEnd) -> str:

@@ -13,6 +13,10 @@ example, ``c`` has a deduplicated link from ``a`` and a plain link from ``b``. I
 Each search of `Orders` tries one order. If that fails, it takes a dropped copy and tries two cases: the copy comes
 first at its station, or it is never accepted. It abandons a case that would fail even if all the undecided copies were
 accepted. `meets_race` decides cheaply whether a topic class needs that search at all.
+
+The module has four parts: `Orders`, the graphs that it searches (`nodes_from` and `with_picks`), the cycles of any
+`StateGraph` (`find_cycles` and `components`), and `meets_race`. A *plain* link is one that is not deduplicated.
+`momlint.model.bridged.topic_class` defines junctions, moves and groups.
 """
 
 from __future__ import annotations
@@ -60,6 +64,7 @@ _MAX_VISITS = 100_000
 class _Case(NamedTuple):
     """The orders that accept none of `excluded`, and in which each station of `first` starts with one of its nodes."""
 
+    #: The nodes that may come first, by the number of their station.
     first: Mapping[int, Collection[int]]
     excluded: frozenset[int] = frozenset()
 
@@ -94,9 +99,11 @@ class Orders:
             self.nodes, self.graph = with_picks(net, self.nodes, self.graph)
         self.spots = [_NOWHERE if node.group else spots[node.state] for node in self.nodes]
         numbers: dict[Hashable, int] = {}
+        #: The number of each node's station.
         self.stations = [numbers.setdefault(_station(node, spots), len(numbers)) for node in self.nodes]
         self._deduplicating = {self.stations[number] for number, node in enumerate(self.nodes) if node.is_droppable}
         self._every_order = _Case({self.stations[0]: (0,)})
+        #: The results of `missing`, by the senders of the targets.
         self._avoiding: dict[Hashable, Order | None] = {}
 
     @cached_property
@@ -122,6 +129,7 @@ class Orders:
             order, dropped = self._deliver(case, drops=True)
             if all(not order.keys().isdisjoint(group) for group in groups):
                 return order
+            # Split the case only if each station can still get its first copy. Prefer a node on the way to one.
             possible, _ = self._deliver(case, drops=False)
             goals = [possible.keys() & nodes for nodes in case.first.values()]
             if all(goals):
@@ -198,7 +206,10 @@ class Orders:
         return None
 
     def _shortest_walk(self, targets: Collection[int], recorded: set[int]) -> tuple[Move, ...] | None:
-        """Return the moves with the fewest hops to a target, if only the `recorded` stations drop copies."""
+        """Return the moves with the fewest hops to a target, if only the `recorded` stations drop copies.
+
+        A step that is no hop goes to the front of the queue. `visited` holds the recorded stations on the path.
+        """
         net = self._net
         untaken: dict[frozenset[int], dict[Junction, list[Move]]] = defaultdict(dict)
         waiting: deque[tuple[int, frozenset[int], tuple[Move, ...]]] = deque([(0, frozenset(), ())])
@@ -217,6 +228,10 @@ class Orders:
         raise TooLarge
 
     def _avoid(self, targets: frozenset[int]) -> Order | None:
+        """Return a complete order that accepts none of the `targets`, or None.
+
+        Delivery assumes that no fallback takes a message from a working link, so the order has no such pick either.
+        """
         depriving = (number for number, node in enumerate(self.nodes) if node.deprives)
         cases = [self._every_order._replace(excluded=targets.union(depriving))]
         for case in map(self._narrowed, _until_empty(cases)):
@@ -262,6 +277,8 @@ class Orders:
             return node not in order or node in unfinished
 
         pending: dict[Junction, list[Move]] = {}
+        # Go backwards, so that the copies which a node sends are judged before it. An unfinished node does not count as
+        # the first copy of its station.
         for node in reversed(order):
             junction, barred = self.graph.junctions[node], self.graph.barred[node]
             if junction not in pending:
@@ -335,6 +352,7 @@ class Orders:
 
 
 def _station(node: Node, spots: Sequence[BrokerTopic]) -> Hashable:
+    """Return a key for the station of a node. The picks of one sender in one group share a station."""
     return (node.sender, node.group) if node.group else (spots[node.state], node.message)
 
 
@@ -446,11 +464,13 @@ class _PickGraph:
         self._net, self._given_nodes, self._given = net, nodes, graph
         junctions = set(graph.junctions)
         choosing = {junction for junction in junctions if any(is_choice(net, move) for move in junction.moves)}
+        # The given nodes that get a separate copy for each sender.
         self._separate = _leading_to(choosing, nodes, graph)
         #: The junctions whose moves lead to other nodes for each sender.
         self._private = choosing.union(
             junction for junction in junctions if any(move.target in self._separate for move in junction.moves)
         )
+        #: The number of each node, by the given node that it copies and, if that is separate, by its sender.
         self._numbers: dict[tuple[int, int | None], int] = {(0, None): 0}
         #: The given node that each node copies, and the given moves of each pick node.
         self._copied: dict[int, int] = {0: 0}
@@ -524,6 +544,7 @@ def _leading_to(choosing: set[Junction], nodes: Sequence[Node], graph: StateGrap
     ordered, successors = components(only_moves_to(graph, is_plain), range(len(nodes)))
     leading: set[int] = set()
     looping: set[int] = set()
+    # The successors come first, so one pass is enough. A negative node is no copy (see `components`).
     for component in ordered:
         chooses = any(node >= 0 and graph.junctions[node] in choosing for node in component)
         if chooses or any(not leading.isdisjoint(successors[node]) for node in component):
@@ -698,7 +719,11 @@ class _Flow:
         return False
 
     def _most_hops(self) -> dict[BrokerTopic, float]:
-        """Bound the hops of the copies that each spot accepts. No such copy has gone round a deduplicated cycle."""
+        """Bound the hops of the copies that each spot accepts. No such copy has gone round a deduplicated cycle.
+
+        A path passes each spot of a strongly connected component at most once. A plain link within the component may
+        bring the copy back, so that component has no bound.
+        """
         spots = [*self._leaving]
         numbers = {spot: number for number, spot in enumerate(spots)}
         senders = {numbers[spot]: [numbers[sender] for _, sender in self._entering.get(spot, ())] for spot in spots}

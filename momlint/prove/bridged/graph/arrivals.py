@@ -10,6 +10,10 @@ it. A `Follower` computes that for each class of a requirement, and finds the na
 order of arrival in which each copy that a subscriber gets has too many hops.
 
 `momlint.prove.bridged.graph.arrival_orders` defines nodes and stations. A target is a numbered list of spots.
+
+An origin is the number of a broker. A *set of origins* is an `int` in which bit n stands for broker n, so ``0b101``
+holds the brokers 0 and 2. `bit_set` and `members_of` convert it. Every `int` called `origins` or `publishers` is such a
+set. `FewestLinkPaths` finds the paths that findings show.
 """
 
 from __future__ import annotations
@@ -59,10 +63,13 @@ class Arrivals:
         self.search = search = StateSearch(net, topic_class, Guards(), MAX_STATES + 4 * len(net.arcs))
         self.spots: dict[BrokerTopic, int] = defaultdict(int)
         self._net, self._topic_class = net, topic_class
+        #: The result of the latest `orders_from`, by its origin.
         self._latest_orders: dict[int, Orders] = {}
         search.explore(senders)
         self.origins = [0] * len(search.copies)
         ordered, successors = components(search.graph, range(len(search.copies)))
+        # State n is the message that `senders[n]` publishes. Pass the origins on in topological order. All states of a
+        # strongly connected component have the same ones.
         reaching = {state: 1 << origin for state, origin in enumerate(senders)}
         for component in reversed(ordered):
             origins = 0
@@ -113,6 +120,7 @@ class Arrivals:
                 twice |= once & origins
                 once |= origins
             for move in junction.moves:
+                # Split horizon bars the move to the origins that arrive only over its own group.
                 if move.group in groups:
                     yield move, (once ^ groups[move.group]) | twice
                 else:
@@ -210,6 +218,7 @@ class Follower:
         self.net = net = net if net.asks else replace(net, wanted=())
         scope = scope or FilterIndex(net)
         if not net.asks:
+            # The search may skip an arc to any broker that no requirement names, if the topic goes no further.
             ends = {subscriber.broker for requirement in requirements for subscriber in requirement.subscribers}
             ends.update(forbidden_brokers(requirements))
             ends = {net.owners[broker] for broker in ends}
@@ -260,6 +269,7 @@ class Follower:
                 return publishers
             return sorted(members.intersection(self._forwarders.along(prefix)) | local)
 
+        # The origin -1 says that the class has no single publisher. `senders` supplies them for each class.
         for topic_class in self._classes.split(-1, requirement.topics(self.net, publishers[0]), senders):
             accepted: dict[int, list[BrokerTopic]] = {}
             for spot in topic_class.steps:
@@ -317,6 +327,8 @@ class Follower:
 
 
 class _Copy(NamedTuple):
+    """One copy of a message, at a node of `Orders`. `hops` is the length of its `path` for ``max_hops``."""
+
     node: int
     time: Time
     hops: int
@@ -344,7 +356,11 @@ class LongPaths:
         self._copies_left = MAX_COPIES
 
     def to(self, targets: Mapping[int, Sequence[BrokerTopic]], *, has_race: bool) -> Iterator[tuple[int, Path]]:
-        """Yield each target that may get only long copies, with the path of one. Raises `TooLarge`."""
+        """Yield each target that may get only long copies, with the path of one. Raises `TooLarge`.
+
+        If a long copy seems possible, but no replay delivers it or another one, the target is undecided. That raises
+        `TooLarge` at the end.
+        """
         waiting, in_doubt = set(targets), set[int]()
         targets_at: dict[BrokerTopic, list[int]] = defaultdict(list)
         for target, spots in targets.items():
@@ -388,6 +404,7 @@ class LongPaths:
         accepted: dict[BrokerTopic, list[_Copy]] = defaultdict(list)
         opened: set[int] = set()
         fewest_hops: dict[int, int] = {}
+        # The heap is ordered by (time, whether the copy is off the favoured path, -hops, order of sending).
         waiting = [((self._published.time, False, 0, 0), self._published)]
         while waiting:
             _, copy = heappop(waiting)
@@ -524,6 +541,7 @@ class _Run:
         self.opened: dict[int, Time] = {}
         self._contenders: dict[int, set[int]] = defaultdict(set)
         self._winners: dict[int, int] = {}
+        #: The station and the time at which each loser gave way.
         self._refusals: list[tuple[int, Time]] = []
         self._deliver()
 
@@ -543,6 +561,7 @@ class _Run:
     def _deliver(self) -> None:
         net, orders, ranks = self._net, self._orders, count(1)
         untaken: dict[Junction, list[Move]] = {}
+        # A heap of (time, order of sending, node, its sender, path).
         waiting: list[tuple[Time, int, int, int | None, Path]] = []
         waiting.append((processing_time(net, orders.spots[0][0]), 0, 0, None, ()))
         while waiting:
@@ -565,6 +584,7 @@ class _Run:
     def _accept(self, node: int, sender: int | None, time: Time) -> bool:
         """Record the arrival of a copy, and return whether its broker accepts it."""
         station, is_droppable = self._orders.stations[node], self._orders.nodes[node].is_droppable
+        # The copy is not in a tie for first if another came earlier, or if it has passed this station itself.
         if station in self.opened and (self.opened[station] < time or self._has_visited(sender, station)):
             return not is_droppable
         if node in self._losers:
@@ -604,6 +624,7 @@ class FewestLinkPaths:
     def __init__(
         self, net: BridgedNetwork, search: StateSearch, start: int, allowed: Mapping[Junction, list[Move]] | None = None
     ) -> None:
+        #: The previous state of each reached state, and the step from it. The start has None.
         self._came: dict[int, tuple[int, Step] | None] = {}
         #: The nearest state at each broker and name, with its rank by distance.
         self._nearest: dict[BrokerTopic, tuple[int, int]] = {}

@@ -14,6 +14,13 @@ result is exact: a cycle of states is a message loop.
 
 The exception is a ``deduplicated`` link, whose receiver remembers the messages that it has seen. The states ignore that
 memory, and `WorstOrders` adds it. They ignore choices too, and `without_rivals` corrects the counts.
+
+`compute_outcome` has up to four steps:
+
+- `StateSearch` builds the graph of states. `offered` holds the rules of loop prevention.
+- `CopyCounts.count` counts the paths to each *spot*, which is a broker with the topic's name there.
+- `WorstOrders` counts again if a link deduplicates.
+- `without_rivals` lowers the counts if a broker chooses between links.
 """
 
 from __future__ import annotations
@@ -115,7 +122,11 @@ class CopyCounts:
     looping: Collection[int] = ()
 
     def count(self, graph: StateGraph, spots: Sequence[BrokerTopic], expand: Callable[[Path], Path] = tuple) -> None:
-        """Fill empty counts with the paths from state 0 of a graph. `expand` turns such a path into a message's."""
+        """Fill empty counts with the paths from state 0 of a graph. `expand` turns such a path into a message's.
+
+        `spots` has the spot of each state. `count_paths` yields no state that a cycle leads to, so the others are
+        endless.
+        """
         endless = set(range(len(spots)))
         for state, count, paths in graph.count_paths(MAX_COPIES):
             endless.remove(state)
@@ -227,6 +238,7 @@ def offered(
 ) -> Iterator[tuple[Step, Copy]]:
     """Like `sends`, for some steps whose filters match. Add the arcs of the others to `refused`, with the reason."""
     guard = net.guards[copy.broker]
+    # A broker without transit gives a message from another broker only to its own clients.
     only_to_clients = copy.link != NO_LINK and not guard.passes_on
     parallel: dict[BrokerTopic, list[int]] = defaultdict(list)
     for passed in steps:
@@ -242,6 +254,8 @@ def offered(
         if guards.hops and arc.max_hops is not None and net.counted(arc, copy.hops) + 1 > arc.max_hops:
             refused[passed.arc] = "split" if is_split else "hops"
             continue
+        # With `once`, the first of the parallel arcs takes the copy, even if split horizon then stops it. A later arc
+        # gets it only if a choice may leave out the earlier ones.
         if guard.once and not arc.forgets:
             earlier = parallel[arc.head, passed.topic]
             earlier.append(passed.arc)
@@ -275,18 +289,21 @@ class StateSearch:
     def __init__(self, net: BridgedNetwork, topic_class: TopicClass, guards: Guards, most_states: int) -> None:
         self.graph = StateGraph()
         self.copies: list[Copy] = []
+        #: A loop that renames the topic in every round, if the search has stopped at one.
         self.growth: tuple[Step, ...] = ()
         self._net = net
         self._topic_class = topic_class
         self._guards = guards
         self._most_states = most_states
         self._numbers: dict[Copy, int] = {}
+        #: The step over which the search first reached each state, and the state before it.
         self._came: dict[int, tuple[Step, int]] = {}
 
     def explore(self, origins: Iterable[int]) -> None:
         """Add all states that messages from these brokers reach. Raises `TooLarge`."""
         net, graph = self._net, self.graph
         self.copies += [Copy.published_at(origin) for origin in origins]
+        # For each state without its connection: its junction, and the ranked steps that are not yet moves.
         junctions: dict[Copy, tuple[Junction, list[tuple[int, tuple[Step, Copy]]]]] = {}
         for state, copy in enumerate(self.copies):
             add_steps(4)
@@ -378,6 +395,7 @@ def _recounted_in_orders(net: BridgedNetwork, outcome: ClassOutcome, orders: Ord
     arrivals, ways = {**outcome.arrivals}, {**outcome.ways}
     for spot in doubtful:
         copies = min(arrivals[spot], picked.arrivals.get(spot, 1))
+        # Two paths that are no rivals have already shown two copies.
         arrivals[spot] = copies if spot in rivalled else max(copies, 2)
         if spot in rivalled:
             ways[spot] = picked.ways[spot] if copies > 1 else ways[spot][:1]
@@ -466,7 +484,12 @@ class WorstOrders:
         self._plain = only_moves_to(orders.graph, lambda node: not orders.nodes[node].is_droppable)
 
     def count(self, *, may_renew_forever: bool) -> None:
-        """Try the orders that may show more. `may_renew_forever` says that a link that forgets is on a cycle."""
+        """Try the orders that may show more. `may_renew_forever` says that a link that forgets is on a cycle.
+
+        The search tries any one order first. It then tries each root that would reach a new spot or give one two
+        copies, and then each pair of roots that lead to the same spot. Only a link that forgets makes it try all
+        orders.
+        """
         orders, counts = self._orders, self._counts
         self._try()
         # The groups of roots that lead to each spot, by their station.
@@ -545,6 +568,7 @@ class WorstOrders:
         """
         self._accepted.update(order)
         roots, root_paths = self._root_moves(order)
+        # Build a graph of only the accepted copies, and count its paths. `members` has the node of each new state.
         graph, members, numbers = StateGraph(), [0], {0: 0}
         junctions: dict[Junction, Junction] = defaultdict(Junction)
         untaken: dict[Junction, list[Move]] = {}
@@ -582,6 +606,7 @@ class WorstOrders:
             if nodes[node].is_droppable:
                 shortcut = step._replace(nth=-node)  # No real step has a negative number.
                 root_paths[shortcut] = paths[node]
+                # The rank puts this move after the plain ones.
                 moves[originals[nodes[node].message]].append(Move(len(nodes) + node, shortcut, node, _ROOTS))
         return moves, root_paths
 

@@ -5,6 +5,9 @@ delivery. The *senders* of a class are the origins that forward it or subscribe 
 
 The search splits the topics of each publication off its first class. Workers can follow those sets of topics
 independently, and the caller joins their results in order. `in_blocks` shares any long loop over topics in that way.
+
+A set of brokers, such as `origins`, is an `int` with one bit for each. The classes are *shared*: each is followed from
+all its senders at once, and has the origin -1.
 """
 
 from __future__ import annotations
@@ -57,11 +60,14 @@ class _Publication(NamedTuple):
 class CoveragePart(NamedTuple):
     """The results for some topics. A pickled pattern has a new identity, so `heard` uses indices."""
 
+    #: The set of origins that a subscription hears, by the index of the publication.
     heard: dict[int, int]
     classes: list[TopicClass]
     expectations: list[Expectation]
     has_aliases: bool
+    #: The arcs of `FilterIndex.shortened`.
     shortened: set[int]
+    #: The number of classes that only a loop tells apart.
     looped: int
 
 
@@ -91,6 +97,7 @@ class PublicationCoverage:
         self._net = net
         self._splitter = Classes(net, self.scope)
         self._sets = self._splitter.sets
+        # The indices in `net.wanted` of each subscription. Equal ones have several.
         self._numbers: dict[Need, list[int]] = defaultdict(list)
         for number, need in enumerate(net.wanted):
             self._numbers[need].append(number)
@@ -101,6 +108,7 @@ class PublicationCoverage:
             for topic_class in self._splitter.split(-1, single_topics, self._senders.along):
                 self._add(topic_class)
             return
+        # Start with all topics. Once the first class is complete, the sets that it has split off are independent.
         classes = self._splitter.split(-1, [Constrained((), ())], self._senders.along)
         first, parts = next(classes), None
         if spread is not None:

@@ -4,6 +4,10 @@ A declared subscriber counts the copies that match its subscription, under any n
 ``north.orders`` and ``west.north.orders``, which are one message. It accepts them if its entry has ``duplicates:
 allow``. Where the subscribers are unknown or only implied, the copies of each name count separately. No subscriber
 accepts the endless copies of a loop.
+
+A subscriber is a `Need`. It is *stated* if the file names its consumer, and *implied* otherwise, as with a configured
+binding. It *refuses* a second copy if that is a fault for it. An *entry* is an entry of ``topics``, which the code
+identifies by its key. A *name* is a `Rewritten`: the change that links have made to the published topic.
 """
 
 from __future__ import annotations
@@ -171,7 +175,11 @@ def _subscriber_of(need: Need) -> Need:
 def _refusing(
     net: BridgedNetwork, broker: int, needs: Sequence[Need]
 ) -> Iterator[tuple[Need, Sequence[Pattern | None]]]:
-    """Yield each subscriber that refuses a second copy, with the filters that are exceptions to that."""
+    """Yield each subscriber that refuses a second copy, with the filters that are exceptions to that.
+
+    An implied subscriber does not refuse the topics for which another subscription at its broker allows duplicates. If
+    the subscriptions of a broker are unknown, it has an implied subscriber to all topics.
+    """
     allowed = [need.pattern for need in needs if need.allows_duplicates]
     checks_implied = net.may_have_duplicates(broker)
     if checks_implied and net.subscriptions_unknown(broker):
@@ -274,6 +282,7 @@ def _example(classes: Classes, topic_class: TopicClass, conditions: Sequence[_Co
     required: list[Constraint] = []
     excluded: list[Constraint] = []
     for pattern, name, must_match in conditions:
+        # None means that the filter matches only a part of the class, so it must narrow the example.
         share = classes.share(topic_class, name, pattern)
         if share is None and pattern is not None:
             constraints = required if must_match else excluded

@@ -6,6 +6,9 @@ network connector forwards a topic only while a consumer within ``consumerTTL`` 
 
 A `FilterIndex` indexes the link filters by topic prefix. It covers either the whole topology or some of its channels
 (see `momlint.model.bridged.families`).
+
+A *scope* is a `FilterIndex`. A *spot* is a broker with the name that a topic has there. A *channel* holds the filters
+of one arc that lead from one *port* to another, and a port is a broker with a topic prefix.
 """
 
 from __future__ import annotations
@@ -86,6 +89,7 @@ def keep_demanded(
                 continue
             demanded.append(passed)
             if arc.per_subscription:
+                # The arc sends one copy for each subscription, and each further copy is a step of its own.
                 demanded += [passed._replace(nth=nth) for nth in range(1, counter.by(spot[0], passed))]
         if unasked:
             topic_class.unasked[spot] = tuple(unasked)
@@ -215,7 +219,9 @@ class FilterIndex:
         self.omissions = 0
         self._skippable: Container[int] = ()
         self._net = net
+        #: The arcs of each broker in the scope, or None if the scope is the whole topology.
         self._outs: dict[int, list[int]] | None = None
+        #: The positions of the filters of each arc in a scope of channels.
         self._filters: dict[int, list[int]] = {}
         self._arc_index: dict[int, PrefixIndex] = {}
         self._filter_index: dict[int, PrefixIndex] = {}
@@ -230,6 +236,8 @@ class FilterIndex:
         for channel in channels:
             by_arc.setdefault(channel.arc, []).append(channel)
         for arc, arc_channels in sorted(by_arc.items()):
+            # Only the first matching filter applies, so the scope also needs those that compete with its own. They are
+            # blocked, which means that a topic which matches one goes no further.
             rivals = {index for channel in arc_channels for index in channel.rivals}
             scope._outs.setdefault(net.arcs[arc].tail, []).append(arc)
             scope._filters[arc] = sorted(rivals)
@@ -251,6 +259,7 @@ class FilterIndex:
         if len(outs) <= FEW:
             return outs
         if broker not in self._arc_index:
+            # If the broker feeds many hubs, index those arcs only by the topics for which their hubs have a use.
             hubs = [arc for arc in outs if self._leads_to_hub(arc)]
             if len(hubs) > FEW:
                 self.shortened.update(hubs)
@@ -279,6 +288,7 @@ class FilterIndex:
         self._skippable = arcs
 
     def _leads_to_hub(self, number: int) -> bool:
+        """Return whether an arc may be shortened: it is skippable, renames nothing, and its head has many arcs."""
         arc = self._net.arcs[number]
         if number not in self._skippable or len(self._outs_of(arc.head)) <= FEW:
             return False

@@ -9,6 +9,12 @@ with that topic as the stack at both.
 
 A summary depends only on the first token, and on the profile and summary of the rest. There are finitely many of
 those pairs, so a search that prepends tokens covers every topic.
+
+For example, a filter that replaces ``a/`` with ``b/c/`` pops ``a``, pushes ``c`` and then ``b``, and continues at the
+next broker. A subscriber that needs the published topic reaches its goal only if the stack is that topic again.
+
+`Saturation.outcomes` uses `_profiles` to number the profiles, `_controls` to list the moves, and `_summaries` to
+compute the matrices.
 """
 
 from __future__ import annotations
@@ -71,7 +77,8 @@ class _Rewrite(NamedTuple):
 
 
 _Control: TypeAlias = _At | _Rewrite | SaturationGoal
-#: What a move does: push a token, pop one (None), or keep a stack that has one of the selected profiles.
+#: What a move does. A string pushes that token, and None pops one. A number keeps the stack, provided that it has the
+#: profile with that number. ``slice(None)`` keeps any stack.
 _Label: TypeAlias = str | int | slice | None
 
 
@@ -94,7 +101,9 @@ class Saturation:
             broker for broker in requirement.publishers if net.named_in(requirement.never, broker) in requirement.never
         )
         senders.update(reader.broker for reader in requirement.readers)
+        # Any other publisher is on no path to a goal, so it needs no control state.
         self._publishers = [broker for broker in requirement.publishers if broker in senders]
+        # A class with only the steps that leave a broker, for each broker and name.
         self._steps: dict[tuple[int, Tokens], TopicClass] = {}
         self._work = 0
 
@@ -223,7 +232,7 @@ class Saturation:
         return [topic for topic, _ in examples], prepended
 
     def _controls(self) -> tuple[dict[_Control, int], list[tuple[_Label, int, int]]]:
-        """Number the control states, and list their moves."""
+        """Number the control states, and list their moves as (label, state before, state after)."""
         topics, prepended = self._profiles
         controls: list[_Control] = [*map(self._start, self._publishers)]
         numbers = {control: number for number, control in enumerate(controls)}
@@ -239,6 +248,7 @@ class Saturation:
                     # The name does not matter, so this state can rebuild the published topic.
                     successors += [(None, control), (slice(None), goal), *((token, control) for token in prepended)]
                 case _Rewrite(strip, _, _) if strip == _ALL:
+                    # Pop until the stack is empty. Profile 0 is that of the empty topic.
                     successors += (None, control), (0, control._replace(strip=0))
                 case _Rewrite(0, (), then):
                     successors.append((slice(None), then))
@@ -270,6 +280,7 @@ class Saturation:
                 push[label][tail, head] = 1
             else:
                 above[label, tail, head] = 1
+        # Saturate: a push, a path above the new token and a pop together leave the stack as it was.
         while True:
             above = self._closure(above)
             popped = self._product(above, pop)
@@ -284,6 +295,8 @@ class Saturation:
         while waiting:
             topic, profile, summary = waiting.popleft()
             yield topic, summary
+            # A longer topic pops its first token, follows this summary, and pushes the token back. Its summary thus
+            # depends only on `key`, and each key needs one extension.
             below = self._product(pop, summary) * can_push
             key = profile, np.packbits(below > 0).tobytes()
             if key not in seen:

@@ -15,6 +15,13 @@ A *round* is one pass through a loop of links. Some loops add or strip the same 
 profile* of a topic holds, for each filter, the automaton positions from which the filter accepts that topic. Links
 rewrite only the start of a topic. Filters therefore treat two topics with the same profile alike, whatever is prepended
 to them. A round that changes a topic but keeps its profile can repeat any number of times.
+
+Topics are tuples of *tokens*, usually one for each level. A variable called `topic` is often a `Rewritten`, which says
+how links have renamed the class. A *spot* is a broker with such a name. The *scope* holds the links and filters that
+the search follows, and a *floating* filter, such as ``#.error.#``, can match at any depth.
+
+Read `Classes.split` first, and then `_record_steps` and `_match_or_split`. `MatchProfiles` and `repeats` serve only the
+loops that rename topics. `certain_steps` is a separate approximation for tolerated failures.
 """
 
 from __future__ import annotations
@@ -69,9 +76,11 @@ class TooManyRounds(TooLarge):
 class _Limits(NamedTuple):
     """Search limits. A topic gains or loses at most `straight` tokens on a path that visits no broker twice."""
 
+    #: A name that has gained or lost more tokens than this is in a loop, and the search stops there.
     longest: int
     straight: int
     classes: int
+    #: The limits on the classes and the names that go beyond `straight`.
     looped_classes: int
     looped_names: int
 
@@ -83,6 +92,8 @@ class Classes:
 
     With `may_merge`, many floating subscriptions split a class only where they create demand. A subscription may then
     match a part of a class, and `merges` is true.
+
+    An object runs one `split` at a time. Call `narrow` and `waiting` only while that generator is suspended.
     """
 
     def __init__(
@@ -96,12 +107,15 @@ class Classes:
     ) -> None:
         self.merges = may_merge and bool(net.floating_subscriptions)
         if self.merges and net.asks:
+            # Such a link sends one copy for each subscription, so each subscription must split the class.
             self.merges = not any(arc.per_subscription for arc in net.arcs)
         self._stops_at_loops = stops_at_loops
         self.net = net
         self.scope = scope or FilterIndex(net)
         self.sets = sets or TopicSets(net.language)
+        #: The sets of topics that `split` has still to follow, each with the filter results that it inherits.
         self._waiting: list[tuple[Constrained, dict[Constraint, bool]]] = []
+        #: The (arc, filter) pairs of each round that can repeat without limit, in every rotation.
         self._loops: set[tuple[tuple[int, int], ...]] = set()
         #: The number of classes of the latest `split` that only a loop tells apart.
         self.looped = 0
@@ -289,6 +303,7 @@ class Classes:
         # here. A link that resets the hop count may reach the same pair again with fewer hops.
         waiting = deque((origin, Rewritten(), 0) for origin in origins)
         looped = 0
+        # The packed hop counters with which each spot was reached. One is added only if no earlier one is as low.
         fewest: dict[BrokerTopic, list[int]] = {}
         while waiting:
             broker, topic, hops = waiting.popleft()
@@ -330,6 +345,7 @@ class Classes:
         looped = 0
         for (*earlier, copy), path in trails:
             broker, topic = spot = copy.spot
+            # A round begins at an earlier copy on the path that differs from this one only in its name.
             starts = (start for start, other in enumerate(earlier) if other._replace(topic=topic) == copy)
             start = next((start for start in starts if self._is_loop(topic_class, path, start)), None)
             if start is not None:
@@ -433,6 +449,8 @@ class Classes:
         if entry.whole:
             return Rewritten.fixed(entry.add)
         if strip:
+            # The prefix to strip must match the tokens that earlier links have added. Any rest of it comes off the
+            # published topic.
             shared = min(len(strip), len(add))
             if strip[:shared] == add[:shared]:
                 if len(strip) <= len(add):
@@ -498,6 +516,7 @@ class Classes:
             return True
         if topics.is_single:
             return self.sets.matches(constraint, topic_class.example)
+        # The example rules out one answer. One search for a topic that behaves otherwise decides the rest.
         if self.sets.matches(constraint, topic_class.example):
             return True if self.sets.example(topics.rest(constraint)) is None else None
         if any(self.sets.apart(constraint, inside) for inside in topics.inside):
@@ -624,6 +643,7 @@ def repeats(net: BridgedNetwork, topic_class: TopicClass, path: Sequence[Step], 
     untouched = min(unchanged_counts[start:])
     shorter, longer = sorted((names[start], names[-1]), key=len)
     changed = len(shorter) - untouched
+    # The round must only insert or remove tokens, between an unchanged start and an unchanged end.
     if len(shorter) == len(longer) or shorter[:changed] != longer[:changed]:
         return False
     if any(net.arcs[step.arc].entries[step.entry].whole for step in path[start:]):

@@ -6,6 +6,10 @@ removes them. A duplicate is caused by the connections that only one of its two 
 - `anchor_arc` chooses the link that identifies a duplicate finding in baselines, fingerprints and suppressions.
 - `suspect_links` finds the links on which an undeclared topic may loop. Most topologies have none.
 - `unguarded_classes` repeats the search for loops without a guard, to find the cycles that only this guard ends.
+
+A *connection* is a split-horizon group of links. An *entry* is an entry of ``topics``, and a loop *floods* it if its
+subscriber gets endless copies. For example, ``a`` reaches ``d`` over ``a → b → d`` and over ``a → b → c → d``. The
+duplicate at ``d`` is caused by ``b → d``, ``b → c`` and ``c → d``, but not by the shared ``a → b``.
 """
 
 from __future__ import annotations
@@ -150,6 +154,7 @@ class AnchorTrials:
 
     def __init__(self, outcomes: Outcomes) -> None:
         self.net = outcomes.net
+        #: The message states that all further trials may search together.
         self.left = _MAX_STATES
 
     def without(self, analysed: AnalysedClass, arcs: Collection[int]) -> ClassOutcome:
@@ -321,6 +326,7 @@ def unguarded_classes(outcomes: Outcomes, *, hops: bool, visited: bool) -> Itera
         for topic_class, _ in outcomes.analysed:
             yield AnalysedClass(topic_class, compute_outcome(outcomes.net, topic_class, guards))
     else:
+        # Without its hop limits a message meets further filters, so the classes must be computed again.
         classes = Classes(net, may_merge=True)
         for origin in net.published_at:
             for topic_class in classes.of(origin):

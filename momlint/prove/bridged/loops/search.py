@@ -371,7 +371,10 @@ class Outcomes:
 
     @cached_property
     def signatures(self) -> Signatures:
-        """Return the signature of each requirement. Requirements with equal signatures share a search."""
+        """Return the signature of each requirement. Requirements with equal signatures share a search.
+
+        A signature describes the links that the topics may cross, with numbers in place of names.
+        """
         return Signatures(self.net, self.pruner.leaves)
 
     @cached_property

@@ -18,6 +18,10 @@ that shares no topics with the rest. It consists of a cyclic core and the trees 
 - Faults that share a connection form one finding. In a large region, `OriginProbe` therefore searches a few origins
   first. It skips another origin if each of its faults would use a connection that is already part of a finding, and
   could affect only entries of ``topics`` that have such a finding.
+
+A *channel* holds the filters of one arc that lead from one *port* to another, and a port is a broker with a topic
+prefix. In a family, `Searcher` follows a class through the core first. It *widens* the search into the trees only if
+they may show more (see `_FamilySearch`).
 """
 
 from __future__ import annotations
@@ -119,6 +123,7 @@ class Searcher:
         self.classes = Classes(net, may_merge=True)
         self.families = families
         self._cross_check = CrossCheck(engines, Queries())
+        #: The search of the latest family, by its number and by whether it stops at loops.
         self._current: dict[tuple[int, bool], _FamilySearch] = {}
 
     def __reduce__(self) -> tuple[type[Searcher], tuple[BridgedNetwork, Engines, Sequence[TopicFamily]]]:
@@ -158,6 +163,8 @@ class Searcher:
                 yield from self._find_faults(shard.origin, shard.family, result)
         except TooLarge as error:
             if isinstance(error, TooManyRounds) and not (result.stopped_at_loops or self.net.asks):
+                # A loop that renames topics has made too many classes. Start again, and stop each copy after a round
+                # that can repeat. That does not work for links that forward on demand.
                 result.analysed, result.queries, result.stopped_at_loops = [], Queries(), True
                 yield from self._fill(shard, result)
             else:
@@ -180,6 +187,7 @@ class Searcher:
         return AnalysedClass(topic_class, outcome)
 
     def _find_faults(self, origin: int, family: int, result: ShardResult) -> Iterator[None]:
+        """Add the faulty classes of an origin in one family to `result`, and yield after each class that it follows."""
         key = family, result.stopped_at_loops
         if key not in self._current:
             self._current = {key: _FamilySearch(self.net, self.families[family], result.stopped_at_loops)}
@@ -218,8 +226,10 @@ class _FamilySearch:
         self._net = net
         self._family = family
         self._sets = TopicSets(net.language)
+        #: The brokers that send messages into or along a tree.
         self._exits = {net.arcs[channel.arc].tail for channel in family.outward}
         self._trees_rename = renames(net, family.outward)
+        #: The results of `_towards_readers`, by the numbers of the subscribed prefixes.
         self._towards_subscribers: dict[tuple[int, ...], Classes | None] = {}
 
     @cached_property
@@ -249,6 +259,7 @@ class _FamilySearch:
             return None
         if self._may_duplicate_in_trees(analysed):
             return self.wide
+        # The trees only pass on a fault of the core. Follow it just to learn which subscribers it affects.
         outcome = analysed.class_outcome
         repeated = [*outcome.endless, *(spot for spot, count in _copies(analysed).items() if count > 1)]
         if outcome.growth or any(broker in self._exits for broker, _ in repeated):
@@ -350,7 +361,10 @@ class ClassIndex:
 def _run_unless_twins(
     searcher: Searcher, shards: Sequence[Shard], spread: ShardSpread | None, applied: Counter[str]
 ) -> dict[Shard, ShardResult]:
-    """Search some shards. Skip those from the twins of an origin whose messages have no fault in the family."""
+    """Search some shards. Skip those from the twins of an origin whose messages have no fault in the family.
+
+    Origins are twins if they have the same *role*: the same settings, links and clients, apart from their names.
+    """
     leaves = Leaves(searcher.net)
     numbers = Numbering[Hashable]()
     origins_of = Counter(shard.family for shard in shards)
@@ -390,13 +404,18 @@ def in_search_order(results: dict[Shard, ShardResult], rank: dict[int, int]) -> 
 
 
 class OriginProbe:
-    """Searches the first origins of large regions. `results` holds those shards, and `skipped` counts origins."""
+    """Searches the first origins of large regions. `results` holds those shards, and `skipped` counts origins.
+
+    Call `remaining` for one region after another. The faults of the earlier regions let it skip origins in the later
+    ones.
+    """
 
     def __init__(self, searcher: Searcher) -> None:
         self.results: dict[Shard, ShardResult] = {}
         self.skipped = 0
         self._searcher = searcher
         self._net = searcher.net
+        #: The connections on a known loop, and those that cause any known fault.
         self._looping: set[str] = set()
         self._faulty: set[str] = set()
         #: The entries that get endless copies, and those that get a duplicate.
@@ -408,7 +427,11 @@ class OriginProbe:
         return Leaves(self._net)
 
     def remaining(self, number: int, region: SuspectRegion) -> Iterator[Shard]:
-        """Probe a region if it is large, and yield the shards that still need a search."""
+        """Probe a region if it is large, and yield the shards that still need a search.
+
+        `number` is the position of the region's family in the searcher. Each origin of a large region is skipped,
+        searched at once, or yielded. It is yielded once `_PATIENCE` searches have shown no new connection.
+        """
         net, core = self._net, region.family.core
         readers = _Readers(net, region)
         known_entries = self._endless_entries if region.may_loop else self._duplicated_entries
@@ -432,6 +455,7 @@ class OriginProbe:
         searched_roles: set[Hashable] = set()
 
         def is_new_to_entries(origin: int) -> bool:
+            """Return whether an origin is the first of its role that may affect an entry without a finding."""
             if known_entries.issuperset(readers.entries_from(origin)):
                 return False
             role = self._leaves.role_in_entries(origin)
@@ -440,8 +464,11 @@ class OriginProbe:
             return is_new
 
         for position, origin in enumerate(region.origins):
+            # In a self-contained region, a fault shows at the core broker where its paths diverge. Only the connections
+            # that leave such an origin then matter. Otherwise all those of the core must be known.
             is_local = region.is_self_contained and origin in outgoing
             is_explained = outgoing[origin] <= known if is_local else not _drop_known(unexplained, known)
+            # The first origin is never skipped.
             if not is_new_to_entries(origin) and position and (is_explained or states > _MAX_STATES):
                 self.skipped += 1
             elif misses < _PATIENCE:

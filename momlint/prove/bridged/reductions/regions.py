@@ -9,6 +9,13 @@ search reaches no port twice is safe for all topics. The other ports are *suspec
 
 A `Pruner` serves the failure scenarios. No message between other brokers depends on a *leaf*, such as a shop with one
 hub. Here a *stub* is a broker that forwards only to and from leaves, such as that hub.
+
+A *channel* holds the filters of one arc that lead from one port to another. For example, 1,000 shops each have a link
+to one of three hubs, which form a triangle. The triangle is the core, and the links of the shops are the trees. Only
+the three hubs can be suspects.
+
+The *shape* of a core lists its channels as (arc, tail port, head port), with the ports numbered from 0. Its *signature*
+also replaces the arcs with their settings, so that cores which differ only in names share one search.
 """
 
 from __future__ import annotations
@@ -64,11 +71,13 @@ class Reduction:
         self._applied = applied
         #: The suspects of each `_signature` of a core, by the numbers of its ports.
         self._suspects: dict[Hashable, list[int]] = {}
+        #: For each arc, a number that is equal for arcs with the same settings and the same settings at both ends.
         self._settings: dict[int, int] = {}
         self._setting_numbers = Numbering[Hashable]()
 
     @cached_property
     def _by_broker(self) -> list[TopicFamily]:
+        """Return the families that arise if each broker is a single port, whatever the topics are."""
         return [*families_of(self._net, broker_channels(self._net))]
 
     @cached_property
@@ -156,6 +165,8 @@ class Reduction:
     def _search_all(self, shape: Sequence[tuple[int, int, int]]) -> Iterator[int]:
         """Search from each port for suspects. This uses a class in which port n has the topic `Rewritten(n + 1)`."""
         net = self._unfiltered
+        # The rewrite only labels the port, so that the graph engine keeps the ports of one broker apart. Two copies on
+        # an arc stand for any number of subscriptions.
         steps: dict[BrokerTopic, list[Step]] = {}
         for number, tail, head in shape:
             arc, port_topic = net.arcs[number], Rewritten(head + 1)
@@ -177,6 +188,7 @@ class Reduction:
                 self._cross_check.outcome(net, topic_class, outcome, topic)
 
     def _region(self, family: TopicFamily, suspects: set[int]) -> SuspectRegion:
+        """Return the region of some suspect ports. Its origins are their brokers, and those whose trees feed them."""
         net = self._net
         roots = {net.arcs[channel.arc].tail for channel in family.core if channel.tail in suspects}
         feeding, upstream = set(suspects), set()
@@ -207,6 +219,7 @@ class Pruner:
 
     @property
     def leaves(self) -> set[int]:
+        """Return the brokers that may be pruned."""
         return self.rim.passive if self._is_for_delivery else self.rim.brokers
 
     @cached_property
@@ -239,6 +252,7 @@ class Pruner:
         """Return the topology of a scenario without the leaves outside `brokers`, and the old number of each arc."""
         arcs, leaves = scenario.net.arcs, self.leaves
         leaf_arcs = {number for leaf in leaves.intersection(brokers) for number in self.rim.arcs_at[leaf]}
+        # `scenario.changed` has None for a failed arc.
         numbers = sorted(
             number for number in leaf_arcs.union(self.inner_arcs) if scenario.changed.get(number, True) is not None
         )
@@ -255,6 +269,8 @@ class Pruner:
         for number, moved in scenario.changed.items():
             if moved is not None and moved.choice and moved.tail != net.arcs[number].tail:
                 return None  # It may take any message from the other alternatives at its new sender.
+            # Charge each changed arc to a leaf or a stub at an end that has not moved. `moved` is None if the arc has
+            # failed. Of two stubs, prefer one that is down, and then the one with fewer arcs.
             ends = {net.arcs[number].tail, net.arcs[number].head}
             staying = ends if moved is None else ends & {moved.tail, moved.head}
             if staying & leaves:
@@ -291,7 +307,11 @@ class Pruner:
 
 
 def without_dead_ends(net: BridgedNetwork, ends: Collection[int]) -> BridgedNetwork:
-    """Remove the arcs to brokers that are not in `ends` and cannot forward what arrives over them."""
+    """Remove the arcs to brokers that are not in `ends` and cannot forward what arrives over them.
+
+    An arc of a choice stays, because it can take a message from another. So does an arc to a deduplicating broker that
+    forwards, because its copy can displace another.
+    """
     arcs, brokers = net.arcs, net.topology.brokers
     return net.with_arcs(
         [

@@ -6,6 +6,10 @@ affect, or is None for all.
 
 Two leaves at different hubs may get a duplicate that they do not get at one hub. So `distinct_receivers` selects the
 receiving leaves that the search for duplicates must try at every hub that they may pick.
+
+For example, 1,000 twin shops publish to ``cloud``, and the link of ``shop-7`` fails. Only ``shop-7`` is affected, so it
+is the only publisher to check. If a link of the core fails, two shops stand for all. A leaf is *touched* if it fails,
+or loses or gains a link.
 """
 
 from __future__ import annotations
@@ -37,6 +41,7 @@ class Sampler:
         self._net = net
         self._pruner = pruner
         self._requirements = requirements
+        #: The groups of twins, by the position of a requirement and by whether they are its publishers.
         self._twins: dict[tuple[int, bool], list[list[int]]] = {}
 
     def near(self, affected: set[int] | None) -> Iterator[Requirement]:

@@ -74,13 +74,19 @@ class _Block(NamedTuple):
 
 
 class Signatures:
-    """The signatures of the requirements of one topology. `leaves` are brokers that forward nothing (see `Leaves`)."""
+    """The signatures of the requirements of one topology. `leaves` are brokers that forward nothing (see `Leaves`).
+
+    `of` computes a signature on first use, and `groups` compares them. `trace_all` only lets workers compute them in
+    advance.
+    """
 
     def __init__(self, net: BridgedNetwork, leaves: Collection[int] = ()) -> None:
         self._net = net
         self._leaves = leaves
         self._by_key: dict[str, Signature | None] = {}
+        #: The `Signature.number` of each description that `_trace` has built.
         self._numbers: dict[Hashable, int] = {}
+        #: The indexes of `_arcs_along`, by the broker and by whether they include the arcs to leaves.
         self._by_prefix: dict[tuple[int, bool], PrefixIndex] = {}
         self._by_topic: dict[tuple[int, bool], TopicIndex] = {}
         self._sets = TopicSets(net.language)
@@ -115,6 +121,8 @@ class Signatures:
             if signature is None:
                 groups[requirement.topic.name].append(requirement)
                 continue
+            # Requirements fare alike if the same numbered parts fail, the same routes are exempt, and their addresses
+            # have the same picks.
             lost = [position for position, part in enumerate(signature.parts) if part in failed] if failed else []
             required = () if connected is None else _required_routes(requirement.moved(scenario.moved), connected)
             picks = tuple([scenario.way.get(name, 0) for name in signature.choices])
@@ -160,6 +168,7 @@ class Signatures:
         rows: list[Hashable] = [is_single, self._rest(published, start, is_single), requirement.topic.max_hops]
         has_times = requirement.topic.has_latency_budget
         rows.append((requirement.topic.max_latency_ms, requirement.topic.normal_latency_ms))
+        # The (broker, prefix) pairs to visit. A message may start at any broker that takes over from a publisher.
         places: list[tuple[int, Tokens]] = []
         for publisher in requirement.publishers:
             servers = (publisher, *failover_targets_of(net, publisher, "publishers"))
@@ -198,6 +207,7 @@ class Signatures:
                 rest = entry.pattern and (is_single or _rest(entry.pattern, prefix, net.language.separator))
                 if rest == ():
                     continue
+                # Either end of the arc may fail over, so the row has all the brokers that each end tries.
                 arc, (tails, heads, settings) = net.arcs[number], self._arcs[number]
                 renamed = _renamed(entry, prefix, is_single, glued=net.language.glued)
                 ends = [parts[arc.connection], *(parts[end] for end in (*tails, *heads))]
@@ -512,6 +522,7 @@ def _rest(pattern: Pattern, prefix: Tokens, separator: str) -> Hashable:
         places = pattern.step(places, token, separator)
     if not places:
         return ()
+    # Count the positions from the first one that is left, so that the length of the prefix does not show.
     first = min(places)
     ends = frozenset(end - first for end in pattern.ends if end >= first)
     return pattern.items[first:], frozenset(place - first for place in places), ends

@@ -9,6 +9,11 @@
 - `DroppedMessages`: a link renames a message into the subscription's filter, and the message then misses it.
 - `Allowed`: some ``never`` forbids a part of the messages. For example, a subscription to ``#`` at ``cloud`` does not
   require ``hr/#``, if that entry has ``never: [cloud]``.
+
+A `Source` is one filter with the brokers that publish it, and a `Sink` is one filter with its subscribers. A *delivery*
+is a `Requirement` from a source to a sink. An *entry* is an entry of ``topics``. If the filters of two entries overlap,
+*resolution* has already added an entry for the overlap while the file was loaded. A set of brokers or publishers that
+has the type `int` has one bit for each broker.
 """
 
 from __future__ import annotations
@@ -40,7 +45,11 @@ class Allowed:
         self._publishers: dict[int, frozenset[int]] = {}
 
     def parts_of(self, delivery: Requirement) -> Iterator[Requirement]:
-        """Yield the parts of a delivery that no ``never`` forbids. Raises `TooLarge`."""
+        """Yield the parts of a delivery that no ``never`` forbids. Raises `TooLarge`.
+
+        The publishers are grouped by the requirements that bind them. The subscribers of each group are then grouped by
+        those that forbid their broker. Each part loses the topics of the latter.
+        """
         relevant = [*self._relevant(delivery)]
         if not relevant:
             yield delivery
@@ -201,6 +210,8 @@ class Arriving:
                 if origins:
                     arriving[number].append((followed, origins))
         division = Division([*_with_routes(delivery, dict(enumerate(complete)))], [])
+        # If only some topics of a publisher arrive, those are required (`partly`). The topics that the same change of
+        # prefix would make match are expected (`would_match`). Both have a set of publishers for each subscriber.
         partly: dict[Constrained, dict[int, int]] = defaultdict(lambda: defaultdict(int))
         would_match: dict[Constraint, dict[int, int]] = defaultdict(lambda: defaultdict(int))
         for number, classes in enumerate(arriving):
@@ -333,6 +344,7 @@ class DroppedMessages:
 
     def __init__(self, net: BridgedNetwork, ends: Ends, classes: Classes) -> None:
         self._net, self._ends, self._classes = net, ends, classes
+        #: The results of `_later_brokers`, by the receiver and by the broker that the links must avoid.
         self._onward: dict[tuple[int, int | None], int] = {}
         #: The brokers of each sink that have one prefix, by the identity of the sink.
         self._brokers: dict[tuple[int, Tokens], int] = {}
@@ -347,6 +359,7 @@ class DroppedMessages:
             for sink, brokers, topics in self._matching(followed, name):
                 onward = brokers & self._later_brokers(arc)
                 is_prefixed = not (name.cut or name.is_fixed)
+                # The set of brokers that miss the message, by the set of its publishers and by whether it is required.
                 missing: dict[tuple[int, bool], int] = defaultdict(int)
                 for broker in members_of(brokers if is_prefixed else onward):
                     is_required = bool(onward >> broker & 1)
@@ -454,6 +467,7 @@ class Ends:
         return [self.sinks[number] for number in self._indexes[own_prefix].along(prefix)]
 
     def _is_written(self, need: Need) -> bool:
+        """Return whether the file states a need, as opposed to an entry that resolution has added for an overlap."""
         sharing = self._net.topology.sharing.get(need.entry or "")
         return sharing is None or sharing.source is None
 

@@ -8,6 +8,13 @@ An entry of ``topics`` with publishers is a requirement. The other requirements 
 - ``never`` binds the matching publishers of other entries and of ``publications`` (see `Prohibitions`).
 
 A subscription is an item of ``subscriptions`` or a subscriber of an entry, whose budgets then apply.
+
+For example, ``publications`` says that ``plant`` publishes ``line/speed``, and ``subscriptions`` that ``cloud`` reads
+``line/#``. That derives the requirement that ``line/speed`` gets from ``plant`` to ``cloud``.
+
+A *source* is one filter with the brokers that publish it, and a *sink* is one filter with its subscribers. A *delivery*
+is a requirement from a source to a sink. If the filters of two entries overlap, *resolution* has already added an entry
+for the overlap while the file was loaded. `Topology.sharing` marks that entry with a `source`.
 """
 
 from __future__ import annotations
@@ -39,7 +46,8 @@ class RequirementList:
     required: list[Requirement]
     #: The deliveries whose loss in normal operation gets only a warning.
     expected: list[Requirement] = field(default_factory=list)
-    #: The publishers of the derived deliveries to each subscription, by its position in `BridgedNetwork.wanted`.
+    #: The bit set of the publishers that deliver to each subscription, by its position in `BridgedNetwork.wanted`. Only
+    #: the derived deliveries count.
     sources: dict[int, int] = field(default_factory=dict)
     #: The number of routes of each entry that has other routes than it lists.
     routes: dict[str, int] = field(default_factory=dict)
@@ -78,6 +86,8 @@ def list_requirements(net: BridgedNetwork) -> RequirementList:
 
 
 class _Lister:
+    """Builds the list for one topology. Call `run` once."""
+
     def __init__(self, net: BridgedNetwork, entries: list[Requirement]) -> None:
         self._net, self._entries = net, entries
         self._sets, self._ends = TopicSets(net.language), Ends(net)
@@ -87,6 +97,7 @@ class _Lister:
         self._fallible.update(*(group.brokers for group in net.topology.groups if group.noun in ("zone", "cluster")))
         self._has_subscriptions = any(not need.required for need in net.wanted)
         self._list = RequirementList([])
+        #: The uses of each key, so that `_keyed` can make a new one unique.
         self._keys = Counter(topic.name for topic in net.topology.topics)
         self._sources: dict[int, int] = defaultdict(int)
         #: The brokers to which each written entry gets an allowed delivery of another entry.
@@ -121,6 +132,7 @@ class _Lister:
         return bound
 
     def _starved(self) -> Iterator[Need]:
+        """Yield the subscribers for `RequirementList.starved`. `_add_entry` must have seen all entries."""
         for sink in self._ends.sinks:
             if sink.entry is None or not sink.is_replaced:
                 continue
@@ -147,6 +159,7 @@ class _Lister:
         self._list.required += [self._keyed(part, key) for part in parts]
 
     def _add_source(self, source: Source) -> None:
+        """Add the deliveries of a source: first under its published names, and then under those that links give it."""
         net, sets, first, published = self._net, self._sets, source.need.broker, source.need.pattern
         assert published is not None
         for sink in self._ends.sinks_along(first, prefix_of(published)):
@@ -196,6 +209,7 @@ class _Lister:
     def _add_deliveries(
         self, required: Iterable[Requirement], expected: Iterable[Requirement], source: Source, sink: Sink
     ) -> None:
+        """Record some deliveries from a source to a sink. An expected one has no budgets."""
         key = f"{sink.need.entry or sink.need.name} from {source.need.name}"
         for delivery in required:
             publishers = bit_set(delivery.publishers)
@@ -342,8 +356,10 @@ class Prohibitions:
         for sink in (*along, *self._renaming_sinks_of(bound.publishers)):
             if any(subscriber.broker in bound.never for subscriber in sink.subscribers):
                 sinks.append(sink)
+        # The first exception holds for all publishers: a subscription within the forbidden filter.
         within = (sink for sink in sinks if self._asks_within(sink, source, forbidden))
         narrow = [(sink, self._ends.filter_at(sink, first)) for sink in within]
+        # The second holds only for the publishers that the entry of a sink lists, so group them by those sinks.
         publishers_by_sinks: dict[tuple[int, ...], list[int]] = defaultdict(list)
         for publisher in bound.publishers:
             listing = []
