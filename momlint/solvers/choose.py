@@ -80,6 +80,7 @@ class _BudgetedSession:
 
 
 def _open(name: str, text: str, limits: SolverLimits, *, most_true: bool) -> SolverSession:
+    """Open a session. Each solver's library is imported only if it is used."""
     if name == DEFAULT:
         from momlint.solvers.with_z3 import Z3Session
 

@@ -20,7 +20,7 @@ _LOGICS = {"QF_BV": "QF_BV", "QF_IDL": "QF_LIA"}
 
 
 class BitwuzlaSession:
-    """A `session.SolverSession` backed by bitwuzla, and the `SolverModel` of its latest result.
+    """A `sessions.SolverSession` backed by bitwuzla, and the `SolverModel` of its latest result.
 
     Only the time limit applies, because bitwuzla has no machine-independent resource limit.
     """
@@ -100,7 +100,7 @@ def installed() -> tuple[str, ...]:
 
 
 class PysmtSession:
-    """A `session.SolverSession` on the pysmt solver `name`, and the `SolverModel` of its last result.
+    """A `sessions.SolverSession` on the pysmt solver `name`, and the `SolverModel` of its last result.
 
     pysmt has no general way to stop a solver. The deadline is checked between calls. cvc5 receives both limits. Its
     timer counts elapsed time, so a call that the timer stops is repeated while CPU time is left.

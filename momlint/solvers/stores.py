@@ -2,6 +2,10 @@
 
 A `StoreQuery` holds no names, so stores and outages that differ only in names share one query.
 `StoreQuery.reduced` drops the interchangeable members of a large cluster that cannot change the answer.
+
+For example, a store has three copies on three brokers, and a write needs two. If one broker may fail, the script has no
+model. If two may fail, a model names them. A *unit* is one `FailingMember`, and a *holder* is a unit that may hold a
+copy.
 """
 
 from __future__ import annotations

@@ -111,7 +111,10 @@ class Z3Session:
             latest.read()
 
     def symbol(self, name: str) -> tuple[Any, Any, Any]:
-        """Return the term, declaration and negation of a Boolean."""
+        """Return the term, declaration and negation of a Boolean.
+
+        All three are raw z3 pointers.
+        """
         return self._symbols.known.get(name) or self._symbols.make(name)
 
     def true(self, model: Any, names: Sequence[str]) -> list[int]:

@@ -7,6 +7,9 @@ bound doubles until no path is that long or a path repeats a state.
 
 In an `OrderQuery`, the solver chooses the order of arrival over ``deduplicated`` links, and the picks of choices. It
 shares no code with the graph engine's search of orders. ``relay_order.smt2.j2`` has the encoding.
+
+For example, the links ``a → b``, ``b → c`` and ``a → c`` give three paths from ``a``. `decide` excludes each model that
+it finds, and so counts one copy at ``b`` and two at ``c``.
 """
 
 from __future__ import annotations
@@ -87,6 +90,7 @@ class _Walks:
             if not layers[1]:
                 return PathCountAnswer(loops=False, arrivals={})
             session = self._session(layers, length)
+            # If no path has the full length, the layers hold all paths, and each is one copy.
             longest = session.find(f"e{length}")
             if longest is None:
                 return PathCountAnswer(loops=False, arrivals=self._count_paths(session, layers, length))
@@ -261,6 +265,7 @@ class _Walks:
         """Count the paths to each broker and topic, by asking for one model after another."""
         arrivals: Counter[BrokerTopic] = Counter()
         while (model := session.find()) is not None:
+            # `ends` is an index from 0, so the path has `ends + 1` hops.
             (ends,) = model.true([f"e{hop}" for hop in range(1, length + 1)])
             walk = [self._taken(model, layers, hop) for hop in range(1, ends + 2)]
             last = self.steps[walk[-1]].passed
@@ -271,7 +276,12 @@ class _Walks:
 
 
 class OrderClaim(NamedTuple):
-    """States whether some order satisfies a formula over the Booleans of the template."""
+    """States whether some order satisfies a formula over the Booleans of the template.
+
+    ``aN`` says that node N is accepted. ``onceP`` and ``twiceP`` say that spot P accepts at least one and two copies.
+    ``deprives`` says that a fallback takes a copy from a working link. ``nothing`` is false, and keeps a disjunction
+    from being empty.
+    """
 
     formula: Formula
     is_possible: bool
@@ -339,6 +349,7 @@ def _with_gates(net: BridgedNetwork, query: OrderQuery, hops: Sequence[UnrolledH
         if (group := net.forks.groups.get(step.arc)) is None:
             continue
         alternative = next(number for number, arcs in enumerate(group.alternatives) if step.arc in arcs)
+        # Detach the hop from its senders, and look through the bundles to find them. Each gate is a new node.
         senders, sources[node] = [*sources[node]], ()
         for sender in senders:
             if sender >= first_bundle:
@@ -385,6 +396,7 @@ def count_claims(copies: Sequence[int], *, is_certain: bool) -> Iterator[OrderCl
 def arrival_claim(origins: Nodes, targets: Sequence[Nodes], *, arrives: bool, in_every_order: bool) -> OrderClaim:
     """Return the claim that the messages of some origins reach some targets, or that they do not."""
     reached = tuple(_any_accepted(nodes) for nodes in targets)
+    # The message arrives in every order if no order misses a target.
     if in_every_order:
         return OrderClaim(Every((_any_accepted(origins), No(Every(reached)), No("deprives"))), is_possible=not arrives)
     return OrderClaim(Every((_any_accepted(origins), Some(reached))), is_possible=arrives)

@@ -16,6 +16,12 @@ decided the other failures.
 `Protection` encodes ``failures.unprotected`` over the union. A lost route with an unprotected end gets MOM502 while a
 chain of links joins its ends, which the solver chooses itself. Otherwise it gets MOM510 while links join each such end
 to the core.
+
+For example, a link leads from ``shop`` to ``hub-1``, or to ``hub-2`` if that is down. The union has two arcs. The first
+is in use if the connection, ``shop`` and ``hub-1`` work. The second needs ``hub-1`` down and ``hub-2`` up instead.
+
+A *part* is the name of a connection or the number of a broker. `momlint.solvers.bridged.tolerance` has the counters and
+the search. This module supplies their conditions.
 """
 
 from __future__ import annotations
@@ -53,13 +59,18 @@ def negated(condition: Condition) -> Condition:
 
 
 class FailureConditions:
-    """Builds conditions. `variables` holds the free variables, and `conjunctions` the name of each conjunction."""
+    """Builds conditions. `variables` holds the free variables, and `conjunctions` the name of each conjunction.
+
+    A variable is called ``v0``, ``v1`` and so on, and a conjunction ``g0``, ``g1`` and so on. Every condition is one of
+    those names, its negation, or a constant. Equal conjunctions share a name.
+    """
 
     def __init__(self) -> None:
         self.variables: list[str] = []
         self.conjunctions: dict[tuple[Condition, ...], str] = {}
         #: Disjunctions that every query asserts.
         self.clauses: list[tuple[Condition, ...]] = []
+        #: The conditions that each conjunction contains, at any depth, including itself.
         self._implied: dict[Condition, frozenset[Condition]] = {}
 
     def variable(self) -> str:
@@ -119,6 +130,7 @@ class FailureModel:
             failing = [unit for unit in units if unit.kind == kind and unit.size <= limit and not is_spared(unit)]
             # A broker that is only a part of what its members run cannot fail apart from the rest.
             failing = [unit for unit in failing if unit.size == 1 or unit.members]
+            # `FailureSearch` expects the units that count once to come first.
             failing.sort(key=lambda unit: unit.size > 1)
             counted = [unit for unit in failing for _ in range(unit.size)]
             self.budgets.append(FailureBudget(counted, min(limit, len(counted))))
@@ -130,6 +142,7 @@ class FailureModel:
                 self._stopped_by[connection].append(unit)
             for broker in unit.brokers:
                 self._stopped_by[broker].append(unit)
+        #: For each address choice, the condition that it picks each of its brokers. Building `union` fills it.
         self._picks: dict[str, list[Condition]] = {}
         self._servers: dict[tuple[int, Role], dict[int, Condition]] = {}
         self._down: dict[str | int, Condition] = {}
@@ -177,6 +190,7 @@ class FailureModel:
 
     @cached_property
     def _placed(self) -> list[tuple[Arc, Condition]]:
+        """Return each arc of the `union`, with the condition that it is in use."""
         return [placed for arc in self.net.arcs for placed in self._positions(arc)]
 
     @cached_property
@@ -303,7 +317,10 @@ class LinkChain:
             conditions.clauses += [(negated(enters), leaves), (negated(leaves), enters)]
 
     def _at_most_one(self, variables: Iterable[Condition]) -> Condition:
-        """Allow at most one of some variables to be true, and return the condition that one is."""
+        """Allow at most one of some variables to be true, and return the condition that one is.
+
+        Each `so_far` is true if the variable or an earlier one is. The number of clauses is therefore linear.
+        """
         clauses, earlier = self._conditions.clauses, NEVER
         for variable in variables:
             so_far = self._conditions.variable()
@@ -364,7 +381,11 @@ class CoreLinks:
 
 
 class Surroundings:
-    """Describes the links around a signature. A chain may use them, although the topics of the signature do not."""
+    """Describes the links around a signature. A chain may use them, although the topics of the signature do not.
+
+    A *signature* describes the links that the topics of a requirement may cross, with numbers in place of names (see
+    `momlint.prove.bridged.reductions.topics`). The chain is a `LinkChain`.
+    """
 
     def __init__(self, model: FailureModel, leaves: set[int]) -> None:
         self._model = model

@@ -18,6 +18,13 @@ shares no code with the graph engine.
 Two further queries confirm what a flow takes as given. `cycles_script` encodes the claim that every loop stays on some
 channels, whatever the topics are. A *channel* holds the filters of one arc that lead from one topic prefix at its tail
 to one at its head. `filter_query` encodes the claim that link filters keep a class from the rest of the topology.
+
+`trees_script` encodes the claim that the trees around a cyclic core have no loop or duplicate, and `OutageQuery` asks
+where a message arrives while a connection is down.
+
+A *spot* is a broker with the name that a topic has there. A *state* adds the hop counters and the visited brokers. The
+nodes of a graph are numbered in three ranges: the origins, the hops, and the *bundles*. A bundle is no hop. It stands
+for several predecessors, which keeps the graph small (see `_sources`).
 """
 
 from __future__ import annotations
@@ -41,7 +48,7 @@ from momlint.model.facts.choices import Choice
 from momlint.solvers.sessions import GaveUp
 
 Nodes: TypeAlias = tuple[int, ...]
-#: Pairs of origins and of spots that each of those origins reaches.
+#: Pairs of some origins and some targets. An origin is a node, and a target holds the nodes that deliver to it.
 Claims: TypeAlias = tuple[tuple[Nodes, tuple[Nodes, ...]], ...]
 #: Pairs of a node and of alternatives. If the node has the message, all the hops of one alternative get it.
 Decisions: TypeAlias = tuple[tuple[int, tuple[Nodes, ...]], ...]
@@ -72,6 +79,8 @@ class HopGraph(NamedTuple):
         for node, hop in enumerate(hops, first_hop):
             if (fork := net.forks.of_arc.get(hop.step.arc)) is None:
                 continue
+            # Detach the hop from its senders, and look through the bundles to find them. A hop of an optional fork gets
+            # no decision, because the broker may pick none of its links.
             preceding, sources[node] = [*sources[node]], ()
             for source in preceding:
                 if source > last_hop:
@@ -148,6 +157,7 @@ def unroll_hops(
     # A state is a spot with a message's memory. `untaken` holds the hops of each state that are not yet in the graph,
     # `arriving` the hops into it by split-horizon group, and `taken` the state and group that each hop leaves.
     crossed: list[UnrolledHop] = []
+    # The first numbers of the states are those of the `starts`. The flag says whether the broker may forward.
     numbers: dict[tuple[BrokerTopic, _Memory, bool], int] = {}
     untaken = [[*_hops(net, topic_class, start, _empty(net), spare)] for start in starts]
     arriving: dict[int, dict[object, list[int]]] = defaultdict(dict)
@@ -155,6 +165,7 @@ def unroll_hops(
     taken: list[tuple[int, object]] = []
     waiting: list[tuple[int, object]] = [(node, None) for node in range(len(starts))]
     grows = False
+    # Here `node` is the number of a state. A hop that split horizon bars waits for an arrival over another group.
     for node, barred in waiting:
         if most is not None and len(crossed) > most:
             raise TooLarge
@@ -235,6 +246,7 @@ class FilterQuery(NamedTuple):
     added: int
     inside: tuple[Shapes, ...]
     outside: tuple[Shapes, ...]
+    #: For each border: the prefixes that links may have added, and the filters of each link.
     borders: tuple[tuple[Shapes, tuple[_Filters, ...]], ...]
 
     def script(self) -> str:
@@ -322,6 +334,7 @@ def _of_filter(pattern: Pattern | None, name: Rewritten, added: int) -> Shapes:
             continue
         prefix, rest = tokens[:length], tokens[length:]
         if not name.is_fixed:
+            # The filter does not see the unused levels of the added prefix, or the tokens that the rewrite cuts.
             skipped = (None,) * (added - len(prefix) + name.cut)
             shapes.append(TopicShape(prefix + skipped + rest, is_open))
         elif not rest:
@@ -392,6 +405,9 @@ def _sources(
     """Return the predecessors of each node. A hop follows the hops that arrive in other split-horizon groups.
 
     Listing them all for each hop would take quadratic space, so extra nodes bundle them in a binary tree.
+
+    `taken` has the state and the group that each hop leaves. `arriving` has the hops into each state, by the group that
+    they bar.
     """
     sources: list[Nodes] = [()] * (starts + len(taken))
 
@@ -509,7 +525,10 @@ def trees_script(net: BridgedNetwork, families: Sequence[TopicFamily]) -> str:
 
 
 def _pruned_edges(net: BridgedNetwork, family: TopicFamily) -> tuple[int, tuple[tuple[int, ...], ...]]:
-    """Return the number of edges in the trees of a family, and the edges of each port outside its core."""
+    """Return the number of edges in the trees of a family, and the edges of each port outside its core.
+
+    An *edge* here is a pair of ports with the channels between them, and a port is a broker with a topic prefix.
+    """
     core = {port for channel in family.core for port in (channel.tail, channel.head)}
     edges: dict[frozenset[int], list[Arc]] = defaultdict(list)
     for channel in (*family.inward, *family.outward):
@@ -530,6 +549,7 @@ def _is_cycle(net: BridgedNetwork, arcs: Sequence[Arc]) -> bool:
 
 
 def _returns(net: BridgedNetwork, outward: Arc, back: Arc) -> bool:
+    """Return whether a new message that crosses `outward` can come straight back over `back`."""
     if _barred_after(net, outward) == _split_group(net, back) or not net.guards[outward.head].passes_on:
         return False
     memory = _cross(net, outward, _empty(net))

@@ -3,6 +3,9 @@
 The states are the hops that `momlint.solvers.bridged.flow` unrolls, and a term is a subformula. For LTL, each state is
 combined with a valuation of the terms, as in a tableau construction. No code is shared with the checkers in
 `momlint.prove.temporal`.
+
+For example, ``AF loc = c`` becomes the terms "true", "at ``c``" and ``AU`` of those two. State 0 is the publication,
+and each other state is a hop. A state that no hop follows is its own successor.
 """
 
 from __future__ import annotations
@@ -115,6 +118,7 @@ def with_valuations(plain: SpecQuery) -> SpecQuery:
                 raise GaveUp(phrase("search-too-large"))
         return known[key]
 
+    # A counterexample starts in state 0, with a valuation in which the last term, the formula, is false.
     states = [(0, values) for values in valuations(None, 0) if not values[-1][0]]
     numbers, starts = {state: number for number, state in enumerate(states)}, len(states)
     successors: list[Nodes] = []
@@ -156,6 +160,7 @@ def _valuations(
     values = [atoms[term]] if operator == "in" else [done[operand][0] for operand in operands]
     first, last = values[0], values[-1]
     guesses = (False, True) if operator in ("X", *_SOMETIME, *_ALWAYS) else (False,)
+    # `later` is this state's guess about the next. `expected` is what the previous state must have guessed.
     for later in guesses:
         if operator in _SOMETIME:
             value = expected = last or (later and (operator == "F" or first))

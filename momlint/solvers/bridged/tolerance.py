@@ -14,6 +14,9 @@ and each hop passes the job only if the solver has picked that link:
 The solver must pick a link that works. It may pick one whose filters or loop prevention then stop the job, as a broker
 does. Further picks only deliver more, so the query need not forbid them. Copies that can take the same hops share a
 decision, because the worst pick for one of them is also the worst for the others.
+
+A *unit* is a connection, a broker or a group that can fail. A *condition* is an SMT-LIB literal over the failed units
+(see `momlint.solvers.bridged.failures`). A *witness* is a failure that satisfies the query.
 """
 
 from __future__ import annotations
@@ -74,7 +77,11 @@ class ConditionalGraph:
 
     @cached_property
     def feedback(self) -> list[int]:
-        """Return few nodes that are on all the cycles, or on as many as possible."""
+        """Return few nodes that are on all the cycles, or on as many as possible.
+
+        A separate cycle could join the encoding of a path, because each of its nodes has a predecessor. The script
+        rules out the cycles through these nodes.
+        """
         chosen: list[int] = []
         left = self.cyclic
         while left and len(chosen) < _MAX_FEEDBACK:
@@ -185,7 +192,10 @@ class ToleranceQuery:
                 yield f"duplicated{number}"
 
     def script(self) -> str:
-        """Return the SMT-LIB script."""
+        """Return the SMT-LIB script.
+
+        ``lost2_0`` is the Boolean of the first lost route in `deliveries[2]`. A goal needs one of its routes.
+        """
         reasons: dict[str, list[str]] = {}
         for number, delivery in enumerate(self.deliveries):
             kinds = {
@@ -228,7 +238,9 @@ class FailureSearch:
         self.session = open_session(query.script())
         self._model = query.model
         self._goals = [*query.goals]
+        #: The number of brokers that count as one failure. They come first in the budget of the brokers.
         self._singles = sum(unit.size == 1 for unit in query.model.budgets[1].units)
+        #: The variables of each budget's units. A unit appears once for each failure that it counts as.
         self._names = [[query.model.variables[unit] for unit in budget.units] for budget in query.model.budgets]
 
     def witnesses(self) -> Iterator[FailureWitness]:
@@ -305,6 +317,7 @@ class FailureSearch:
         ranks = [(0, range(links)), (1, range(singles)), (2, range(groups)), (1, range(singles, singles + members))]
         failed: dict[FailureUnit, None] = {}
         for budget, rank in ((budget, rank) for budget, budget_ranks in ranks for rank in budget_ranks):
+            # `positions` comes from the latest model, so it is an upper bound. `lowest` is the lower one.
             lowest = positions[budget][rank - 1] + 1 if rank else 0
             while lowest < positions[budget][rank]:
                 middle = (lowest + positions[budget][rank] - 1) // 2
@@ -379,7 +392,11 @@ class Picks:
         return ConditionalGraph(tuple(sources), enabled, graph.origins), tuple(gates)
 
     def _picked_arcs(self, union: BridgedNetwork, group: _Group, decision: int) -> dict[int, Condition]:
-        """Return the condition that one decision of a group picks each of its arcs."""
+        """Return the condition that one decision of a group picks each of its arcs.
+
+        One clause makes the solver pick a working arc, unless none works or an optional one lets the broker drop the
+        message.
+        """
         choices = {}
         for arc in union.outs[group.broker]:
             choice = union.arcs[arc].choice
@@ -510,6 +527,7 @@ def _by_entries(all_readers: Iterable[Readers]) -> tuple[Readers, ...]:
 
 def _exclusive_edges(successors: Mapping[int, Sequence[int]], ends: Iterable[int]) -> list[tuple[int, int]]:
     """Return each edge that leads to none of the `ends` that another edge from the same node leads to."""
+    # The ends that each node leads to, with one bit for each. `twice` has those that two successors lead to.
     reached = {end: 1 << number for number, end in enumerate(ends)}
     for component in strong_components(successors, successors):
         together = 0

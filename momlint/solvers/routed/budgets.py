@@ -2,6 +2,12 @@
 
 `refuted` lets the solver search two kinds of script. A `DistanceScript` proves the budgets of many routes from
 distances alone (``distances.smt2.j2``). A `BudgetScript` derives the paths to one destination (``budgets.smt2.j2``).
+
+A *budget* is a limit on the latency or the hops of one topic, and an *overrun* is a route that exceeds it. A *term* is
+SMT-LIB text. The *server* of a client is its home broker, or the broker that takes over from it. An *edge* is a broker
+without transit, and its *uplinks* lead to its *hubs*. A *stub* is a broker that no path leads through.
+
+`RouteScript` describes the next hops towards one destination. The scripts of `delivery` extend it too.
 """
 
 from __future__ import annotations
@@ -45,6 +51,7 @@ def refuted(model: BudgetModel, queries: Sequence[BudgetQuery], solver: str, lim
             continue
         script = BudgetScript(model, dest, [served for served in model.by_destination[dest] if served[0] in budgets])
         session, overruns = open_script(script.text()), script.overruns
+        # One model may exceed several budgets. Ask again for the others, until none can be exceeded.
         while overruns and (solution := session.find()) is not None:
             exceeded = {overruns[index].budget for index in solution.true([over.symbol for over in overruns])}
             found |= exceeded
@@ -124,6 +131,7 @@ class RouteScript:
         self._arcs = model.arcs_towards(dest, sources)
 
         self.computes = model.computes_routes
+        # Configured routes may name any broker, so only a script without them can join arcs into chains.
         self.has_routes = model.leaves_shortest_paths(dest)
         if self.has_routes:
             chains: list[tuple[Arc, ...]] = [(arc,) for arc in self._arcs]
@@ -178,7 +186,10 @@ class RouteScript:
 
     @property
     def next_hops(self) -> Iterator[NextHop]:
-        """Yield the conditions on each pair of neighbours."""
+        """Yield the conditions on each pair of neighbours.
+
+        It needs `has_routes`. Each chain is then a single arc, so `arcs` and `_arcs` have the same numbers.
+        """
         for broker, numbers in self.leaving.items():
             routes, computed = self.configured[broker], self.computed(broker)
             parallel: dict[int, dict[int, Arc]] = {}
@@ -272,6 +283,7 @@ class RouteScript:
     def _recovery_routes(self, towards: int) -> dict[int, dict[int, str]]:
         """Return the next hops of each broker in the recovery tables, with the term that each applies."""
         overlay = self._model.overlay
+        # A delta is a next hop that one colour changes. The normal next hop applies in all other colours.
         colour, dest, location = overlay.keys.split(overlay.delta_key)
         changed: dict[int, dict[int, list[str]]] = {broker: {} for broker in range(overlay.n)}
         for delta in np.flatnonzero(dest == towards).tolist():
@@ -326,6 +338,7 @@ class BudgetScript(RouteScript):
         for server in publishers:
             for condition, limit in self.scenarios.limits(budget, server).items():
                 room = limit - self._model.start(budget.measure, server.broker)
+                # SMT-LIB has no negative literals.
                 yield LimitedRoute(condition, server.broker, str(room) if room >= 0 else f"(- {-room})")
 
     def topic_name(self, budget: Budget) -> str:

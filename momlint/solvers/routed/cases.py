@@ -6,6 +6,19 @@ The solver then searches each case for a failure that escapes it. If none does, 
 over branches to one with a working path.
 
 For a budget, `CaseLengths` adds the check that routers take no path above a limit.
+
+A *case* stands for each tolerated failure that contains some elements. Suppose that one link may fail, and that ``a → b
+→ d`` and ``a → c → d`` join the ends of a route. One case then lists both paths, because no failure stops both. If they
+shared a link, the case would *branch* on it, and that link would get a case of its own. A failure *escapes* a case if
+it stops all its paths and contains none of its branches.
+
+- An *element* is a number for something that can fail. The links come first, then the brokers and then the groups, so
+  broker n is the element ``elements.links + n``.
+- A *way* settles a case. It has the positions of its two ends in `RouteEnds`, and the elements that it needs.
+- An *enclosure* is an end of a route with all the transit brokers that it still reaches. It shows that no path exists.
+- A *backbone* is a set of transit brokers that reach each other. A route then needs only a path to and from it.
+- A *shape* is a case without its names. The solver checks each shape once.
+- A *case of* ``tolerate`` is something else: one combination of limits that the file tolerates.
 """
 
 from __future__ import annotations
@@ -42,13 +55,18 @@ _Limits: TypeAlias = tuple[tuple[int, int], ...]
 
 
 class CaseShapes:
-    """Collects the cases of some proofs about one topology."""
+    """Collects the cases of some proofs about one topology.
+
+    Call `add` and `add_standbys` for all claims, and then `scripts`.
+    """
 
     def __init__(self, topology: Topology) -> None:
         assert topology.tolerate is not None
         self._topology = topology
         self._elements = elements = Elements.of(topology)
+        #: The most failures that each limit allows, for each case of ``tolerate``.
         self._mosts = [[limit.most for limit in case] for case in topology.tolerate.cases]
+        #: The limits under which each element may fail.
         self._limits: list[_Limits] = [()] * len(elements)
         for number, case in enumerate(topology.tolerate.cases):
             for position, limit in enumerate(case):
@@ -90,6 +108,7 @@ class CaseShapes:
                     if larger not in seen:
                         seen.add(larger)
                         waiting.append(larger)
+            # The failure has stopped every broker that the claim is about, so nothing is left to show.
             if ends.needed is not None and all(self._is_down(failure, broker=broker) for broker in ends.needed):
                 continue
             ways = []
@@ -120,11 +139,13 @@ class CaseShapes:
         branches: Container[int],
         ways: Sequence[tuple[tuple[int, int], Sequence[int]]],
     ) -> None:
+        """Add the shape of the case for `failure`. `_Shape` gives the order of the parts."""
         first_broker = self._elements.links
         parts: list[Sequence[int]] = [[first_broker + broker] for broker in (*ends.sources, *ends.dests)]
         parts += [members for _, members in ways]
         if ends.down is not None:
             parts.append([first_broker + ends.down])
+        # For each element, a bit for each part that stops if it fails.
         stops: dict[int, int] = defaultdict(int)
         for number, members in enumerate(parts):
             for member in members:
@@ -167,6 +188,7 @@ class CaseShapes:
             for neighbour, link in self._neighbours[enclosure.is_source][broker]:
                 if not (self._is_down(failure, link=link) or self._is_down(failure, broker=neighbour)):
                     beyond.add(neighbour)
+        # A working link leads to a transit broker outside, so the enclosure shows nothing.
         if any(self._relays[broker] for broker in beyond - inside):
             return
         unprotected = self._topology.unprotected
@@ -227,10 +249,14 @@ class CaseLengths:
         self._model = model
         self._elements = Elements.of(model.topology)
         self.shapes = CaseShapes(model.topology)
+        #: Each row (a, b, c) claims that a >= b + c. The solver checks all of them.
         self.rows: set[BoundRow] = set()
         #: Exceeds the cost of every path, and so stands for a broker without one.
         self._far = sum(arc.cost for arc in model.arcs) + 1
+        #: The remaining costs whose rows exist, as (identity, goal, direction). The goal -1 stands for the rows that
+        #: concern no goal.
         self._checked: set[tuple[int, int, bool]] = set()
+        # No arc adds more length for each unit of cost than the steepest one.
         for measure, (length, cost) in model.steepest.items():
             self.rows.update((length * arc.cost, arc.length(measure) * cost, 0) for arc in model.arcs)
         for claim in claims:
@@ -241,6 +267,7 @@ class CaseLengths:
                 # Normal operation has its own limits. The first path must show them.
                 path = first.paths[0]
                 is_own = self.shapes.is_walk(path) and (path.brokers[0], path.brokers[-1]) == claim.route
+                # If it does not show them, the row is (0, 1, 0), which the solver refuses.
                 self.rows.add((int(is_own and self._is_bounded((), first, 0, claim.normal)), 1, 0))
 
     def _is_usable(self, claim: LengthClaim, failure: FailedIndices, case: Case, number: int) -> bool:
@@ -254,6 +281,7 @@ class CaseLengths:
             cost += max((arc.cost for arc in model.arcs_of_link[link] if arc[:2] == step), default=self._far)
         for measure, limit in limits.items():
             start, (length, per_cost) = model.start(measure, path.brokers[0]), model.steepest[measure]
+            # This says limit >= start + cost * length / per_cost, without a division.
             row = limit * per_cost, start * per_cost, cost * length
             if row[0] < row[1] + row[2] and number == 0 and case.labels is not None:
                 labelled.append((measure, limit, start))
@@ -270,6 +298,7 @@ class CaseLengths:
         limits: list[tuple[Measure, int, int]],
     ) -> bool:
         """Add the rows which show that a path that costs at most `cost` keeps to the labels, and so to the limits."""
+        # `reached` has the (cost, latency, hops) up to each labelled broker, and `remaining` the least cost from it.
         is_forward, remaining, reached = labels
         start, goal = (path.brokers[0], path.brokers[-1]) if is_forward else (path.brokers[-1], path.brokers[0])
         if reached.get(start) != (0, 0, 0) or goal not in reached:
@@ -365,6 +394,8 @@ class _Formula:
                 by_limit[dict(limits).get(case)].append(symbol)
             counts = [(symbols, mosts[case][limit]) for limit, symbols in by_limit.items() if limit is not None]
             self.tolerated.append((by_limit[None], [count for count in counts if len(count[0]) > count[1]]))
+        # `stopped` has the term that each part has stopped. A path works if it has not, and if its ends are the first
+        # working brokers of their lists.
         first_path = shape.sources + shape.dests
         stopped = []
         for part in range(first_path + len(shape.paths) + shape.has_down):

@@ -13,6 +13,10 @@ The search of the uplinks divides the destinations in the same way. The solver c
 uplinks. Its scripts read only the model's arcs, and share no code with `momlint.prove.routed.uplinks`.
 
 A *route* is a pair of homes: the brokers of a publisher and a subscriber before any failover.
+
+A `Server` is a broker that serves the clients of a home, at once or after a failover. A *term* is SMT-LIB text.
+``on_3`` says that the lost message passes broker 3, and ``joined_3`` that a working path leads from there to the
+destination.
 """
 
 from __future__ import annotations
@@ -294,6 +298,7 @@ def queries_of(model: BudgetModel, goals: Sequence[UplinkGoal]) -> dict[UplinkQu
 
 
 def _scripts(model: BudgetModel, query: UplinkQuery) -> Iterator[str]:
+    """Yield one script for the destinations on shortest paths, and one for each other that has a choice of uplinks."""
     subscribers_at: dict[int, list[Server]] = {}
     for server in model.servers_of(query.subscribers, "subscribers"):
         subscribers_at.setdefault(server.broker, []).append(server)

@@ -6,6 +6,11 @@ pairs, with ``cut.smt2.j2`` and one colour for each.
 
 The ``expected_`` functions estimate running times. ``--engine smt`` divides a query among workers by them, and a
 confirmation skips the searches that would be too slow.
+
+An *overlay* is a routed topology as arrays, and a *colour* is a numbered failure scenario. A *delta* is a next hop that
+one colour changes. A *section* is the data of one script. A *witness* is an answer of the graph engine that the solver
+only checks, which is faster than a search. `witnesses.WitnessedEngine` decides when to use one, and `LeafAttachments`
+serves it.
 """
 
 from __future__ import annotations
@@ -80,6 +85,7 @@ _PER_DISTANCE = 10e-6
 _PER_SEPARATION, _EASY_SEPARATION = 200e-6, 1_000
 _PER_LOSS, _EASY_LOSS = 600e-6, 150
 _PER_CLIENT = 20e-6
+#: The search of the uplinks takes longer beyond this many hubs.
 _EASY_HUBS = 15
 #: Each further simultaneous failure multiplies the time by about this factor.
 _PER_FAILURE = 9
@@ -110,6 +116,7 @@ class SmtEngine:
         if rlimit is None:
             rlimit = DEFAULT_RLIMIT if timeout is None else rlimit_of(timeout)
         self.timeout = timeout
+        #: The time that this engine has. A part of a query may have less than `timeout`, which the messages quote.
         self._seconds = timeout
         self._spread = spread
         # z3 treats 0 as unlimited and uses a 32-bit counter.
@@ -204,7 +211,10 @@ class SmtEngine:
         return frozenset(goal for query in refuted for goal in queries[query])
 
     def exceeded_budgets(self, paths: WitnessedBudgets) -> frozenset[Budget] | QueryUndecided:
-        """Return the budgets that some path exceeds in some scenario, with ties broken in any way."""
+        """Return the budgets that some path exceeds in some scenario, with ties broken in any way.
+
+        If the solver has no integers, or a search would take too long, it checks the graph engine's witness instead.
+        """
         limits = self._limits()
         try:
             if has_integers(self._solver) and (exceeded := self._search_budgets(paths, limits)) is not None:
@@ -253,7 +263,10 @@ class SmtEngine:
             self._check("cases", limits, cases=cases)
 
     def _search_budgets(self, paths: WitnessedBudgets, limits: SolverLimits) -> frozenset[Budget] | None:
-        """Search for exceeded budgets, or return None to check a witness instead."""
+        """Search for exceeded budgets, or return None to check a witness instead.
+
+        The cheap scripts of distances come first. Only the budgets that they do not prove need a search of the paths.
+        """
         from momlint.solvers.routed.budgets import check_stubs, distance_queries, path_queries
 
         model = paths.model
@@ -283,7 +296,7 @@ class SmtEngine:
         return parts.answer
 
     def _can_afford(self, model: BudgetModel, seconds: float) -> bool:
-        """Return whether to start a search that is expected to take so long."""
+        """Return whether to start a search that is expected to take so long. Only `WitnessedEngine` declines."""
         return True
 
     def _check(self, name: str, limits: SolverLimits, **data: object) -> None:
@@ -373,6 +386,7 @@ def _differences(overlay: Overlay, question: RoutingQuery, dests: NDArray[np.int
         dests = dests[overlay.routed[dests]]
     base = overlay.base[dests].astype(np.int64)
     keys = overlay.keys
+    # `uses` counts the normal entries whose next hop crosses each arc.
     used, arcs = np.sort(keys.pair(np.arange(n), base)[base >= 0]), keys.pair(overlay.arc_tail, overlay.arc_head)
     uses = np.searchsorted(used, arcs, "right") - np.searchsorted(used, arcs)
     colour, dest, _ = keys.split(overlay.delta_key)
@@ -481,6 +495,7 @@ def survey(
 
     See `SmtEngine` for `guesses`.
     """
+    # Colour 0 is normal operation, and colour n is the failure of `asked[n - 1]`.
     colour_of = {element: colour for colour, element in enumerate(asked, 1)}
     likely = [(colour_of[cut.element], cut.source) for cut in guesses if cut.element in colour_of]
     with_singles, question = singles(overlay, elements, asked)
@@ -507,6 +522,8 @@ class LeafAttachments:
     working link, and receives from each part that has one to it. A source is connected to a destination if it has a
     link to it, or sends into a part from which the destination receives. This module shares no code with the graph
     engine, whose answers it confirms.
+
+    A *part* is a connected component of the core. An array of parts has a label for each broker.
     """
 
     def __init__(self, overlay: Overlay, pairs: Iterable[tuple[int, int]], normal: NDArray[np.int64]) -> None:

@@ -6,6 +6,9 @@ destination 3. ``k0`` and ``m0`` are bits of the selected colour's and destinati
 
 The scripts in which the solver derives the paths share three further parts. `ScenarioChoice` lets it choose a failure,
 `UplinkChoice` an uplink for each edge, and `CorePaths` decides whether an unprotected end is cut off.
+
+A *colour* is a numbered failure scenario. The *base* holds the next hops of normal operation, and a *delta* is a next
+hop that one colour changes. A *term* is SMT-LIB text. `Fragments` serves the witnesses of connectivity.
 """
 
 from __future__ import annotations
@@ -399,7 +402,11 @@ class ScriptMoves:
 
 @dataclass(frozen=True, slots=True)
 class BinaryChoice:
-    """A binary encoding that lets the solver choose at most one symbol. `literals` holds each symbol's bit pattern."""
+    """A binary encoding that lets the solver choose at most one symbol. `literals` holds each symbol's bit pattern.
+
+    Each symbol implies its own pattern, and no two patterns hold together. With three symbols, the second implies
+    ``(and k0 (not k1))``.
+    """
 
     bits: tuple[str, ...]
     literals: tuple[tuple[str, str], ...]
@@ -467,6 +474,7 @@ class UplinkChoice:
         if not self._model.is_edge[broker]:
             return
         arcs = [arc for _, arc in self._model.uplinks(broker, role)]
+        # The terms that the edge has passed over each earlier uplink.
         passed: list[str] = []
         for position, arc in enumerate(arcs):
             is_eligible = f"(not {self._scenarios.arc_down(arc)})"
@@ -520,6 +528,7 @@ class ScenarioChoice:
         self._links, self._brokers = links, brokers
         self.selectors: list[str] = []
         self.cases: list[str] = []
+        #: Each pick, with the selector of its case.
         self.picks: list[tuple[str, str]] = []
         self.causes: dict[str, list[str]] = {}
         self.failing: list[str] = []

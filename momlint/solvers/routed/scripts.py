@@ -46,6 +46,10 @@ colours of several destinations. ``templates/smt/entries.smt2.j2``, at the root 
 
 There can be millions of entries, so the code works on whole arrays. ``Packing(n)`` stores a pair as the integer ``first
 * n + second``, and `distinct` sorts an array and drops its repeats.
+
+An *overlay* is a routed topology as arrays. Its *base* holds the next hops of normal operation, and a *delta* is a next
+hop that one *colour*, or failure scenario, changes. A *section* is the data of one script. `cuts` builds those for
+connectivity, and `walks` those for routing tables.
 """
 
 from __future__ import annotations
@@ -383,6 +387,7 @@ def cuts(overlay: Overlay, question: RoutingQuery, *, together: bool = True) -> 
     arcs = _Arcs(overlay, question)
     apart = (question.sources != question.dests) & arcs.up[question.dests]
     starts = SourceNodes.of(overlay, question.sources[apart])
+    # The required pairs, as groups of (sources, destinations). A source is a node of `starts`.
     needs = products(starts.start[question.sources[apart]], question.dests[apart])
     if not needs or not len(arcs.colours):
         return
@@ -467,7 +472,11 @@ def walks(
 
 
 class _Encoder:
-    """A builder for the scripts of one path query."""
+    """A builder for the scripts of one path query.
+
+    The sources and the deltas are sorted by destination. Those of `_dests[i]` run from `bounds[i]` to `bounds[i + 1]`,
+    in `_source_bounds` and `_delta_bounds`.
+    """
 
     def __init__(self, overlay: Overlay, question: RoutingQuery) -> None:
         n = overlay.n
@@ -514,6 +523,7 @@ class _Encoder:
         else:
             most, cells = _BATCH, _BATCH
             cost_per_dest = np.full(len(self._dests), self._n)
+        # A batch takes destinations until it has `most` entries or `cells` table cells, but at least one.
         size = np.cumsum(np.diff(self._delta_bounds) + cost_per_dest)
         first = 0
         while first < len(self._dests):
@@ -530,6 +540,8 @@ class _Encoder:
         n, arcs, overlay = self._n, self._arcs, self._overlay
         dests, colour_count = self._dests[first:last], overlay.colours
         count, place = len(dests), Packing(n)
+        # Each array has a row for each destination. `alive` marks the queried colours in which it is up. `pair` has the
+        # index of each broker's normal hop in `arcs.pair`, or -1. `place` packs (row, broker).
         alive = ~overlay.failed_broker[:, dests].T & self._asked_colour
 
         base = overlay.base[dests].astype(np.int64)
@@ -545,6 +557,7 @@ class _Encoder:
         dead_tail = overlay.keys.split_pair(arcs.pair[arcs.dead_pair])[0]
         row, dead = np.nonzero((pair[:, dead_tail] == arcs.dead_pair) & alive[:, arcs.dead_colour])
         replaced = asked & (pair[delta_dest, delta_loc] >= 0)
+        # The (place, colour) of each base hop that does not apply.
         but = distinct(
             np.concatenate(
                 (

@@ -5,6 +5,9 @@ fixed ``colour`` (failure scenario). `render_takeover` models the failover of cl
 subscriber, and its *adopter* is the failover target of its home.
 
 `SmvEngine` runs such a model and replays its counterexamples.
+
+An *overlay* is a routed topology as arrays. A *literal* model writes out every table entry, as ``--literal`` asks.
+`SmvPathModel` holds what the models of a path share, and `SmvRules` adds failover, uplinks and ties.
 """
 
 from __future__ import annotations
@@ -162,6 +165,7 @@ class _Session:
             answers = self._run(by_colour, traces=False)
             colours = [colour for colour, answer in zip(self.colours, answers, strict=True) if not answer.holds]
         keys = [(colour, source, dest) for colour in colours for source, dest in pairs]
+        # With one failing colour or one failing pair, each combination is already known to fail.
         if len(colours) > 1 and len(pairs) > 1:
             answers = self._run(
                 [self._pair_spec((source, dest), [colour]) for colour, source, dest in keys], traces=False
@@ -524,6 +528,7 @@ class SmvPathModel:
         if not self.has_colours:
             return
         overlay, brokers = self.overlay, self.symbols.brokers
+        # Read the arcs backwards, so that the first arc of each link gives its ends.
         ends = [(0, 0)] * overlay.links
         for link, tail, head in zip(
             overlay.arc_link.tolist()[::-1],
@@ -556,6 +561,8 @@ class SmvPathModel:
         """
         n, brokers = self.moves.n, self.symbols.brokers
         keys = self.overlay.keys
+        # Sort the changed hops by their cell, which is (destination, broker). `firsts` has the start of each cell's
+        # hops. A hop from a broker to itself means that the message stays, and needs no branch.
         colours, cell = keys.colour_and_cell(self.moves.key)
         order = np.argsort(cell, kind="stable")
         colour_ids, hop = colours[order].tolist(), self.moves.next[order].tolist()

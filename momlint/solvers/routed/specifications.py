@@ -2,6 +2,9 @@
 
 A path visits at most as many brokers as the network has, so "until" is unrolled to that depth. The script therefore
 grows quickly, and only small networks get one.
+
+A *term* is a part of the formula, and has a value at each broker. With three brokers, ``F p`` becomes ``q or next q``,
+where ``q`` is ``p or next p``.
 """
 
 from __future__ import annotations
@@ -96,6 +99,7 @@ class _Unrolling:
     def add(self, formula: Formula) -> int:
         """Append the terms of a formula, and return the number of the last."""
         match formula:
+            # True is `src = src`, and false is `src` in the empty set.
             case TruthValue(value):
                 return self._term("same", variables=("src", "src")) if value else self._term("in", variables=("src",))
             case VariableIn(variable, values):

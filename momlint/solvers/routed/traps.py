@@ -5,6 +5,13 @@
 
 Querying each colour and destination separately would return the same trap thousands of times. Each trap is therefore
 tested directly in all other colours before it is blocked. The solver's final unsat proves that the list is complete.
+
+- `never_arriving` serves an `EntryGraph`, and `EntryDeliveries` turns its trapped entries into deliveries.
+- `trapped` serves a `PathScript`. With a hop limit, the trap has one *layer* of brokers for each number of hops left.
+- `disconnected_pairs` serves a `CutScript`, in which the trap is a set of brokers that no working link leaves.
+
+A *colour* is a failure scenario. Its *id* is its number in the topology, and its *index* is its position in the script.
+The index after the last stands for all plain colours. A trap is *closed* in a colour if no hop leaves it.
 """
 
 from __future__ import annotations
@@ -130,6 +137,7 @@ def trapped(walks: PathScript, session: SolverSession) -> Iterator[list[Trapped]
     n, layers = walks.moves.base.shape[1], len(walks.layers)
     brokers = [f"b{node}" if walks.bound is None else f"b{node}_{i}" for node in range(n) for i in walks.layers]
     colour_bits, dest_bits = walks.colour_bits.bits, walks.dest_bits.bits
+    # The set of failed sources for each colour index.
     down = [0] * len(walks.colours)
     index_of = {colour: index for index, colour in enumerate(walks.colours)}
     for colour, broker in walks.absent:
@@ -222,6 +230,7 @@ def _closed_in(walks: PathScript, dest: int, held: NDArray[np.bool_]) -> NDArray
     count = np.full(colours + 1, np.count_nonzero(out), np.int64)
     if colours:
         place, with_colour = Packing(n), Packing(colours)
+        # The keys of `disabled` are sorted by (destination, broker, colour), so those of `dest` are one slice.
         bounds = with_colour.pack(place.pack(np.array((dest, dest + 1)), 0), 0)
         begin, end = np.searchsorted(moves.disabled, bounds)
         owner, colour = with_colour.split(moves.disabled[begin:end])
@@ -272,7 +281,10 @@ def disconnected_pairs(
 
 
 class _CutSearch:
-    """Enumerates the network partitions of one connectivity script, and tracks the pairs that remain connected."""
+    """Enumerates the network partitions of one connectivity script, and tracks the pairs that remain connected.
+
+    To ignore the pairs that have no path anyway, `run` it in the plain colours and then call `start_again`.
+    """
 
     def __init__(self, cuts: CutScript, session: SolverSession) -> None:
         self._cuts = cuts
@@ -323,6 +335,7 @@ class _CutSearch:
         live = np.ones(self._tail.size, np.bool_)
         live[self._dead_hop[self._dead_colour == index]] = False
         tail, head = self._tail[live], self._head[live]
+        # The brokers that the source reaches over live hops form a closed set.
         held = np.zeros(len(self._brokers), np.bool_)
         held[start] = True
         reached = 0

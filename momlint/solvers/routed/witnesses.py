@@ -9,6 +9,10 @@ count must follow from the next entry's. No live link may join two parts, and no
 witness cannot pass, but the encoder is trusted. The solver always searches under `--engine smt`, and for connectivity
 with one-way links between transit brokers. `LeafAttachments` extends the parts to the other brokers, and the witness of
 the budgets comes from `WitnessedBudgets`.
+
+For example, the path ``a → b → c`` has the hop counts 2, 1 and 0. The solver only checks that each is one more than the
+next. An *overlay* is a routed topology as arrays, and a *colour* is a failure scenario. The *core* holds the transit
+brokers, and the others are *leaves*.
 """
 
 from __future__ import annotations
@@ -139,6 +143,8 @@ class WitnessedEngine(SmtEngine):
         for section in _sections(overlay, replace(question, kind="arrive")):
             entries = EntryGraph(section)
             counts = self._witnesses.hop_counts(entries.successors, entries.lengths)
+            # A row is (count, hops to the successor, count of the successor). An entry without a successor is followed
+            # by 0 at the destination, and by `NEVER` elsewhere.
             ends = np.where(entries.lengths == 0, 0, NEVER)
             rows.update(
                 _rows(counts, entries.lengths, np.where(entries.successors < 0, ends, counts[entries.successors]))
@@ -212,6 +218,7 @@ class WitnessedEngine(SmtEngine):
         """Return the broker that represents each broker's connected component, as int64[colours, n]."""
         fragments = Fragments(overlay, colours)
         tail, head, nodes = fragments.tail, fragments.head, fragments.of.size
+        # The graph engine labels each fragment with the representative fragment of its part.
         label = self._witnesses.representatives(nodes, tail, head)
         members = np.flatnonzero(label != np.arange(nodes))
         named = distinct(np.concatenate((tail, head, members)))
@@ -319,10 +326,12 @@ def _cut(
     """
     # Every separated pair has an end outside the largest remainder of its normal part, so scan only those brokers.
     n = len(part)
+    # Pack (size, part), so that the maximum for each normal part names its largest remainder.
     by_size, largest = Packing(n), np.zeros(n, np.int64)
     np.maximum.at(largest, normal[up], by_size.pack(np.bincount(part[up])[part[up]], part[up]))
     stays = up & (part == by_size.second(largest[normal]))
     minor = np.flatnonzero(up & ~stays)
+    # Count the destinations that each source loses.
     lost = np.count_nonzero(needed[:, minor], axis=1) * stays
     lost[minor] = np.count_nonzero(needed[minor] & (part[minor, None] != part) & up, axis=1)
     if lost.any():
