@@ -57,7 +57,9 @@ def callee(call: ast.Call) -> str:
 
 
 def arguments_of(call: ast.Call) -> list[ast.expr]:
-    return [*call.args, *(keyword.value for keyword in call.keywords)]
+    """Return the arguments that may be a message. A help often comes from the same tuple as a part of one."""
+    arguments = [*call.args, *(keyword.value for keyword in call.keywords)]
+    return [argument for argument in arguments if getattr(argument, "id", "") != "help_"]
 
 
 class Module:

@@ -27,7 +27,6 @@ from typing import Final
 from momlint.base.phrasing import listed, phrase
 from momlint.base.spelling import WORD
 from momlint.findings import Draft, Place, RelatedDraft
-from momlint.findings.catalogue import Check
 from momlint.model.bridged.filters import begins, exactly
 from momlint.model.bridged.link_filters import ArcFilter, prefix_of
 from momlint.model.bridged.network import BridgedNetwork
@@ -482,7 +481,7 @@ def _missing_separator(place: Place, prefix: str, separator: str) -> Draft:
 
 
 #: The function that finds the violations of each rule, in the order in which they run.
-CHECKS: Final[Mapping[str, Check]] = {
+CHECKS: Final[Mapping[str, Callable[[BridgedContext], Iterable[Conclusion]]]] = {
     "MOM805": find_dead_filter,
     "MOM812": find_misdirected_rewrite,
     "MOM806": find_wildcard_of_another_syntax,

@@ -390,7 +390,7 @@ def _is_cut_after_failover(context: CheckContext, query: CutQuery, brokers: Set[
         for role, home in zip(ROLES, route, strict=True):
             if home not in takeover:
                 continue
-            for cut in query.search.cuts(Ends.of(takeover, *route, role), size, {}):
-                if cut.unprotected and not brokers.isdisjoint((*route, *cut.servers)):
+            for _, _, cut in query.search.cases(Ends.of(takeover, *route, role), size):
+                if cut is not None and cut.unprotected and not brokers.isdisjoint((*route, *cut.servers)):
                     return True
     return False
