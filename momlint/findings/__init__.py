@@ -169,7 +169,7 @@ class Draft:
     `warned` to a warning. `anchor`, `repair`, `examples`, `undelivered`, `wrong_value` and `faults` are as in
     `Finding`. Build `message` with `momlint.base.phrasing.phrase`.
 
-    The other fields are for `momlint.checking.suppressions`. `about` lists the affected objects, each with all its
+    The other fields are for `momlint.checking.precedence`. `about` lists the affected objects, each with all its
     aliases. `rank` decides between two drafts whose rules supersede each other. `without` returns the draft without the
     objects that another finding reports, or None if none remain.
     """

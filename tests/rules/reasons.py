@@ -57,9 +57,9 @@ def callee(call: ast.Call) -> str:
 
 
 def arguments_of(call: ast.Call) -> list[ast.expr]:
-    """Return the arguments that may be a message. A help often comes from the same tuple as a part of one."""
+    """Return the arguments that may be a message. A place and a help often share a tuple with a part of one."""
     arguments = [*call.args, *(keyword.value for keyword in call.keywords)]
-    return [argument for argument in arguments if getattr(argument, "id", "") != "help_"]
+    return [argument for argument in arguments if getattr(argument, "id", "") not in ("at", "help_")]
 
 
 class Module:

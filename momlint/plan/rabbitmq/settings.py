@@ -15,7 +15,6 @@ from momlint.base.versions import parse_version
 from momlint.findings import Place
 from momlint.findings.settings import Setting, SettingScope
 from momlint.model.facts import rabbitmq as facts
-from momlint.model.facts import rabbitmq as releases
 from momlint.model.facts.images import RABBITMQ
 from momlint.model.network.topics import may_meet, quoted
 from momlint.model.topology.design import filters_of
@@ -367,17 +366,17 @@ def _shared_name_refusals(definitions: Definitions) -> Iterator[Refusal]:
 def _long_permission_refusals(definitions: Definitions, servers: Sequence[Server]) -> Iterator[Refusal]:
     """Yield a refusal if a permission is too long. It is at a ``version`` if the default image would accept it."""
     patterns = (pattern for permissions in permissions_of(definitions).values() for pattern in permissions)
-    size, most = max(map(releases.pattern_bytes, patterns)), definitions.longest_permission
+    size, most = max(map(facts.pattern_bytes, patterns)), definitions.longest_permission
     if size <= most:
         return
     reason = f"`{definitions.name}` needs a permission of {size:,} bytes for its exchanges and queues"
     reason += f", and its release of RabbitMQ allows {most:,}"
-    if releases.PATTERN_BYTES.refuses(size, parse_version(RABBITMQ.release, "")):
+    if facts.PATTERN_BYTES.refuses(size, parse_version(RABBITMQ.release, "")):
         advice = "give several topics the same first word, and let one entry with a wildcard stand for them"
         yield Refusal(servers[0].place.key, reason, advice)
         return
     for server in servers:
-        if releases.PATTERN_BYTES.refuses(size, release_of(server)):
+        if facts.PATTERN_BYTES.refuses(size, release_of(server)):
             yield Refusal(server.place.below("version"), reason, f"remove `version`, which gives {RABBITMQ.release}")
 
 
@@ -395,9 +394,9 @@ def _binding_key_refusals(design: Design, plan: Plan, broker: int) -> Iterator[R
             bound = [".".join(key) for selection in feed.selections for key in selection.keys]
             keys += ((planned.sources[0], key, planned.link.place) for key in bound)
     for holder, key, place in keys:
-        if count := releases.hash_wildcards(key):
+        if count := facts.hash_wildcards(key):
             written = (server for server in servers_of(design, holder) if not server.is_external)
-            if any(releases.HASH_WILDCARDS.refuses(count, release_of(server)) for server in written):
+            if any(facts.HASH_WILDCARDS.refuses(count, release_of(server)) for server in written):
                 reason = f"RabbitMQ refuses the binding key `{key}`, which has {count} `#`"
                 yield Refusal(place, reason, "write several filters with fewer `#`, or `*` for one word")
                 return
@@ -408,11 +407,11 @@ def _parameter_refusals(definitions: Definitions, servers: Sequence[Server]) -> 
     for parameter, server in product((*definitions.shovels.values(), *definitions.upstreams.values()), servers):
         release, hops = release_of(server), parameter.value.get("max-hops")
         for key in parameter.value:
-            if needed := releases.release_needed(key, release):
+            if needed := facts.release_needed(key, release):
                 reason = f"the link `{parameter.link}` needs the key `{key}`, which RabbitMQ has from {needed}"
                 yield Refusal(server.place.below("version"), reason, "raise or remove `version`")
-        if isinstance(hops, int) and releases.MAX_HOPS.refuses(hops, release):
-            reason = f"the link `{parameter.link}` has more than the {releases.MAX_HOPS.of(release):,} hops of RabbitMQ"
+        if isinstance(hops, int) and facts.MAX_HOPS.refuses(hops, release):
+            reason = f"the link `{parameter.link}` has more than the {facts.MAX_HOPS.of(release):,} hops of RabbitMQ"
             yield Refusal(server.place.key, reason, "lower its `max_hops`")
 
 

@@ -45,8 +45,8 @@ from momlint.prove.routed.recovery.colours import budget_destinations, implied_f
 from momlint.prove.routed.tolerance import describe_tolerance, disconnecting_combinations, pairs_of_unreported_topics
 from momlint.prove.routed.uplinks.walks import brokers_of
 from momlint.rules.routed import budgets, failures, recovery, routes
-from momlint.rules.routed import routes as find_unsafe_uplink
 from momlint.rules.routed.context import CheckContext
+from momlint.rules.routed.routes import checks_uplinks
 from momlint.rules.routed.service_levels import level_topology
 from momlint.rules.routed.uplinks import UplinkFindings
 
@@ -180,7 +180,7 @@ def _exceeded_budgets(policy: CustomRule, restricted: CheckContext) -> list[Draf
     undecided = restricted.ask.undecided
     earlier = len(undecided)
     drafts = [*budgets.find_hop_budget_exceeded(restricted), *budgets.find_tie_exceeds_budget(restricted)]
-    if find_unsafe_uplink.checks_uplinks(restricted):
+    if checks_uplinks(restricted):
         drafts += UplinkFindings(restricted, restricted.model).overruns()
     # Replace the new items of the shared list with one for each reason, under the subject of the policy.
     undecided[earlier:] = dict.fromkeys((_subject(policy), reason) for _, reason in undecided[earlier:])

@@ -145,6 +145,7 @@ def test_many_timeouts_shorten_the_limit_of_the_rest(monkeypatch: pytest.MonkeyP
 
 def test_the_advice_on_too_many_failures_works(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(scenarios, "MAX_FAILURES", 3)
+    monkeypatch.setattr("momlint.prove.bridged.failures.tolerated_failures.MAX_FAILURES", 3)
     _, (finding,) = check("--engine", "graph")
     assert "`--timeout`" not in finding["help"]
     assert "the default engine" in finding["help"]

@@ -136,6 +136,7 @@ def test_a_solver_that_gives_up_proves_nothing(tmp_path: Path, monkeypatch: pyte
 
     monkeypatch.setattr(CrossCheck, "open_search", give_up)
     monkeypatch.setattr(scenarios, "MAX_FAILURES", 6)
+    monkeypatch.setattr("momlint.prove.bridged.failures.tolerated_failures.MAX_FAILURES", 6)
     assert cuts(chain(tmp_path, 1, size=6)) == []
     assert cuts(chain(tmp_path, 2, size=6)) == [("MOM901", [])]
 
@@ -148,6 +149,7 @@ def test_a_witness_that_does_not_replay_is_no_finding(tmp_path: Path, monkeypatc
 @pytest.mark.slow
 def test_the_certificate_of_many_failures_is_accepted(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(scenarios, "MAX_FAILURES", 0)
+    monkeypatch.setattr("momlint.prove.bridged.failures.tolerated_failures.MAX_FAILURES", 0)
     monkeypatch.chdir(chain(tmp_path, 2, size=6).parent)
     assert run("check", "--certificate", "proof", "topology.yaml")[0] == 0
     assert run("verify", "proof")[0] == 0
