@@ -157,7 +157,7 @@ def test_failover_is_not_transitive() -> None:
 
 @pytest.mark.slow
 def test_temporal_model_agrees_on_client_placement() -> None:
-    """One step after a failure, `momlint.prove.routed.specifications.checking` puts clients on the same brokers as `placed`."""
+    """One step after a failure, the temporal model puts clients on the same brokers as `placed`."""
     from momlint.model.formulas.syntax import ClientAttached
     from momlint.model.formulas.vocabulary import names_of
     from momlint.prove.routed.specifications.failover_model import Takeover

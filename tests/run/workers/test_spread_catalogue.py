@@ -1,4 +1,4 @@
-"""Tests the stages for Spark in this process. `tests/checking/large_tables` also runs each of its files through them."""
+"""Tests the stages for Spark in this process. `tests/checking/large_tables` also runs its files through them."""
 
 from pathlib import Path
 
