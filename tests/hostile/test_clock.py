@@ -20,6 +20,7 @@ from momlint.checking import Options, lint_bytes, merge
 from momlint.cli import main
 from momlint.prove.routed.cases import CutQuery
 from momlint.prove.routed.graph.engine import GraphEngine
+from momlint.rules.routed.checks import CHECKS
 from momlint.solvers.routed import SmtEngine
 from tests.hostile.fake_time import FakeTime
 from tests.support.cancelling import cancel_after
@@ -239,14 +240,7 @@ def test_a_search_by_cases_that_hangs(monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.mark.parametrize("code", ["MOM502", "MOM301", "MOM601"])
 @pytest.mark.slow
 def test_a_rule_that_hangs(code: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    from momlint.findings.catalogue import RuleName
-
-    check_of = RuleName.check
-
-    def patched(self: RuleName, where: str) -> Callable[..., object]:
-        return spin if self.code == code else check_of(self, where)
-
-    monkeypatch.setattr(RuleName, "check", patched)
+    monkeypatch.setattr(CHECKS[code].replace(":", "."), spin)
     found, kept = check(TRIANGLE, timeout=scaled(0.3))
     assert found["MOM901"] == [f"undecided: whether {code} applies: the time limit of {scaled(0.3):g} s was reached"]
     assert "MOM203" in found

@@ -170,6 +170,7 @@ topics:
 
 def test_the_entries_beyond_the_limit_of_findings_fail_too(monkeypatch):
     monkeypatch.setattr("momlint.model.bridged.limits.MOST", 1)
+    monkeypatch.setattr("momlint.rules.bridged.wording.MOST", 1)
     text = """\
 momlint: 1
 routing: {product: mosquitto}
