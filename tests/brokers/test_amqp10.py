@@ -171,6 +171,7 @@ def assert_same_deliveries(text: str, rabbit: Rabbit, peer: Peer, folder: Path) 
         ("v1-queue", {}, amqp10("dest", "/amq/queue/audit"), "amq.default.audit.audit"),
     ],
 )
+@pytest.mark.sample(6)
 def test_a_clean_chain(
     rabbit: Rabbit, peer: Peer, tmp_path: Path, name: str, source: dict[str, str], target: dict[str, str], topic: str
 ) -> None:

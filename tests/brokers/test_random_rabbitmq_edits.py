@@ -22,6 +22,7 @@ def observations():
 
 
 @pytest.mark.parametrize("deployment", UNEDITED, ids=lambda deployment: deployment.base)
+@pytest.mark.sample(2)
 def test_an_unedited_deployment_works_and_is_proved(deployment, observations):
     observation, report = observations[deployment.seed], check(deployment)
     description = describe(deployment, observation, report)

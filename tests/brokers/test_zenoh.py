@@ -66,6 +66,7 @@ def test_an_edge_keeps_the_uplink_to_a_hub_that_is_cut_off(is_linked):
 
 
 @pytest.mark.parametrize("first", range(0, 20 * SCALE, 20))
+@pytest.mark.release
 def test_no_proved_route_is_lost_or_late(first):
     designs = [random_design(seed) for seed in range(first, first + 20)]
     proofs = [*map(proved, designs)]

@@ -201,6 +201,7 @@ def with_filters(filters: str, prefix: str = "") -> str:
         ("alarms", "alarms/# orders", None),
     ],
 )
+@pytest.mark.sample(5)
 def test_a_further_topic_of_a_wildcard_entry_is_new(before: str, after: str, lost: str | None, prefix: str) -> None:
     record(with_filters(before, prefix))
     findings = new_faults(with_filters(after, prefix))

@@ -131,6 +131,7 @@ def test_hiding_a_finding_changes_no_state(code, files, tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize("code", [code for code, rule in RULES.items() if affects_delivery(rule)])
+@pytest.mark.sample(14)
 def test_a_rule_that_affects_delivery_stops_the_proof_of_a_requirement_on_its_path(code):
     files = ON_A_REQUIRED_ROUTE.get(code) or RULES[code].files(RULES[code].bad)
     write(files)

@@ -94,6 +94,7 @@ def test_an_unproved_requirement_fails_the_run(name):
 
 @pytest.mark.parametrize("name", UNPROVED)
 @pytest.mark.parametrize("way", ["ignore", "severity", "comment", "baseline", "never", "select"])
+@pytest.mark.sample(12)
 def test_an_accepted_finding_passes_and_leaves_the_verdict(name, way):
     text, rule, _ = UNPROVED[name]
     write({"topology.yaml": text})

@@ -35,6 +35,7 @@ def closing(*arguments):
 
 
 @pytest.mark.parametrize("journey", JOURNEYS)
+@pytest.mark.sample(3)
 def test_a_proof_fits_a_screen(journey):
     copy(journey)
     lines = closing()

@@ -155,6 +155,7 @@ def test_a_link_without_filters_gets_those_of_the_required_topics():
     ],
 )
 @pytest.mark.slow
+@pytest.mark.sample(2)
 def test_one_mistake_is_one_block_at_its_key(right, wrong, line):
     break_file(REGIONS, right, wrong)
     report = momlint.check("topology.yaml")

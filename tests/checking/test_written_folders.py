@@ -41,6 +41,7 @@ def forget_the_digest():
 @pytest.mark.parametrize(
     "arguments", [(), ("topology.yaml",), ("deploy",), ("--changed", "topology.yaml"), ("--changed", BRIDGE)]
 )
+@pytest.mark.sample(2)
 def test_an_edited_file_fails_without_any_key(run, arguments):
     render(run, shops())
     assert check(run, *arguments) == (0, [])
@@ -79,6 +80,7 @@ def test_the_list_chooses_among_several_documents(run):
 
 @pytest.mark.parametrize("keys", ["", KEYS], ids=["no keys", "keys"])
 @pytest.mark.parametrize("has_digest", [True, False])
+@pytest.mark.sample(2)
 def test_a_changed_design_gets_one_error_until_it_is_rendered(run, keys, has_digest):
     render(run, shops(more=keys))
     if not has_digest:

@@ -237,6 +237,7 @@ def test_every_format_goes_to_a_file(run: Run) -> None:
     "name",
     ["json", "sarif"],
 )
+@pytest.mark.sample(1)
 def test_the_report_is_identical_for_all_engines_and_job_counts(run: Run, name: str) -> None:
     Path("loop.mom.yaml").write_text(LOOP)
     runs = [

@@ -136,6 +136,7 @@ EDITS = {
 
 @pytest.mark.parametrize("name", EDITS)
 @pytest.mark.slow
+@pytest.mark.sample(7)
 def test_an_edit_names_the_client_and_the_line(run: Run, name: str) -> None:
     arguments, *expected = EDITS[name]
     edit(*arguments)

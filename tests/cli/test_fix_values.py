@@ -191,6 +191,7 @@ def test_a_declined_fix_has_a_reason(run: Run, reason: str) -> None:
         ("platform", "base/apps/invoicer.yaml", "9093", "9092", "1 finding"),
     ],
 )
+@pytest.mark.sample(2)
 def test_journeys(run: Run, journey: str, file: str, right: str, wrong: str, fixed: str) -> None:
     shutil.copytree(JOURNEYS / journey, ".", dirs_exist_ok=True)
     original = Path(file).read_text()

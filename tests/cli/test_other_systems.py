@@ -48,6 +48,7 @@ sys.modules["resource"] = sys.modules["fcntl"] = None
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("system", "jobs"), [("refusing", 2), ("lacking", 1), ("lacking", 2)])
+@pytest.mark.sample(1)
 def test_a_check_is_proved_and_confirmed(system: str, jobs: int, tmp_path: Path) -> None:
     (tmp_path / "sitecustomize.py").write_text(WITHOUT_PROC + SYSTEMS[system])
     ran = subprocess.run(

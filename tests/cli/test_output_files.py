@@ -64,6 +64,7 @@ def write_with(run, command, file, *more):
 
 @pytest.mark.parametrize("file", ["topology.yaml", "compose.yaml"])
 @pytest.mark.parametrize("command", COMMANDS)
+@pytest.mark.sample(12)
 def test_a_topology_or_a_deployment_is_replaced_only_by_force(run, command, file):
     Path(file).write_text(RECOGNISED[file])
     code, _, errors = write_with(run, command, file)

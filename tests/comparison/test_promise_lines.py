@@ -217,6 +217,7 @@ def rename(old, new):
     ],
     ids=lambda value: "" if TOPOLOGY in value else "-".join(value),
 )
+@pytest.mark.sample(3)
 def test_a_consistent_rename_weakens_nothing(files, renames):
     start(files)
     for old, new in renames.items():
@@ -256,6 +257,7 @@ def test_a_new_broker_with_other_links_is_no_rename():
         ("TRUE", True),
     ],
 )
+@pytest.mark.sample(3)
 def test_a_specification_is_weaker_unless_it_implies_the_old_one(formula, is_weaker):
     start(ROUTED)
     edit(TOPOLOGY, "src = lab & dest in {records, van-1} -> AF loc = dest", f'"{formula}"')

@@ -57,6 +57,7 @@ def test_the_hook_compares_a_range_of_commits(monkeypatch, capsys):
 @pytest.mark.parametrize("has_own_settings", [True, False])
 @pytest.mark.parametrize("other", ["air/topology.yaml", "air/momlint.toml", "."])
 @pytest.mark.parametrize(("team", "code"), [("air", 0), ("water", 1)])
+@pytest.mark.sample(4)
 def test_the_hook_gives_each_folder_its_own_settings(team, code, other, has_own_settings):
     files = {f"{folder}/topology.yaml": MIRRORS["topology.yaml"] for folder in ("air", "water")}
     files["air/momlint.toml"] = 'ignore = ["MOM804"]\n'
@@ -68,6 +69,7 @@ def test_the_hook_gives_each_folder_its_own_settings(team, code, other, has_own_
 
 
 @pytest.mark.parametrize("variable", ["CI_MERGE_REQUEST_DIFF_BASE_SHA", "CI_COMMIT_BEFORE_SHA"])
+@pytest.mark.sample(1)
 def test_the_gitlab_recipe_reports_the_changed_line(variable):
     section = (CHECKOUT / "docs/guides/run-in-ci.md").read_text().partition("## GitLab")[2]
     job = yaml.safe_load(re.search(r"(?s)```yaml\n(.*?)```", section)[1])["momlint"]

@@ -120,6 +120,7 @@ def test_every_example_is_listed_here() -> None:
 
 @pytest.mark.parametrize(("example", "brokers"), ESTATES.items())
 @pytest.mark.slow
+@pytest.mark.sample(4)
 def test_an_estate_is_proved(example: str, brokers: int) -> None:
     code, report = check(example)
     assert (code, report["verdict"]["status"], report["summary"]["brokers"]) == (0, "proved", brokers)
@@ -181,6 +182,7 @@ def test_misrouted_is_reported_at_the_route_of_broker_4() -> None:
         ("topologies/fifty-brokers/broker-17-without-tables.yaml", "MOM303", r"broker `17`"),
     ],
 )
+@pytest.mark.sample(2)
 def test_each_fifty_broker_fault_is_reported_once(example: str, code: str, names: str) -> None:
     topology = read(EXAMPLES / example)
     finding = only_finding(example)

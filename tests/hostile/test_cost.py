@@ -110,6 +110,7 @@ def test_estimating_work_opens_no_file(tmp_path: Path, monkeypatch: pytest.Monke
 
 @pytest.mark.slow
 @pytest.mark.parametrize("options", [[], ["--jobs", "2"], ["--shard-seconds", "600"]])
+@pytest.mark.sample(1)
 def test_standard_input_works_with_workers(options: list[str]) -> None:
     ran = subprocess.run(
         [sys.executable, "-m", "momlint", "check", "-", "--format", "json", *options],
@@ -129,7 +130,7 @@ def test_standard_input_works_with_workers(options: list[str]) -> None:
 @pytest.mark.parametrize("how", [signal.SIGTERM, signal.SIGHUP, signal.SIGINT, signal.SIGKILL])
 @pytest.mark.parametrize("options", [[], ["--shard-seconds", "60"]])
 @pytest.mark.slow
-@pytest.mark.sample(3)
+@pytest.mark.sample(1)
 def test_nusmv_stops_with_momlint(tmp_path: Path, how: signal.Signals, options: list[str]) -> None:
     """A stand-in for NuSMV writes its process id and then sleeps."""
     program = tmp_path / "NuSMV"

@@ -163,6 +163,7 @@ def test_a_link_is_replaced(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("command", [["check", "--format", "json"], ["plan"], ["schema"]])
 @pytest.mark.slow
+@pytest.mark.sample(1)
 def test_a_full_disk_keeps_the_old_file(command: list[str], tmp_path: Path) -> None:
     """A file size limit simulates a full disk."""
     for name in ("old.yaml", "new.yaml"):

@@ -143,6 +143,7 @@ def test_no_command_is_forgotten() -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("case", MAIN, ids=named)
 @pytest.mark.parametrize("shell", ["2>/dev/full", "<&- 2>&-"])
+@pytest.mark.sample(2)
 def test_unwritable_standard_error(case: Case, shell: str, tmp_path: Path) -> None:
     ran = momlint(case, tmp_path, shell)
     assert ran.returncode == case.code

@@ -396,6 +396,7 @@ def test_a_runner_without_a_python(tmp_path: Path) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("category", "details"), [("north/prod", {"id": "north/prod/"}), ("", None)])
+@pytest.mark.sample(1)
 def test_the_report_carries_the_category(category: str, details: dict[str, str] | None, tmp_path: Path) -> None:
     job = Job(tmp_path, {"upload-sarif": "true", "sarif-category": category})
     (job.workspace / "six.mom.yaml").write_text(BLACK_HOLE)

@@ -45,6 +45,7 @@ def test_the_tutorial_works_in_a_new_environment(kind: str, request: pytest.Fixt
 
 
 @pytest.mark.parametrize("page", ["README.md", "docs/guides/run-in-ci.md"])
+@pytest.mark.sample(1)
 def test_the_documented_hook_catches_a_loop_when_one_file_changes(page: str, hooks: tuple[Path, str]) -> None:
     source, revision = hooks
     (config,) = [step.body for step in steps(CHECKOUT / page) if "repos:" in step.body]

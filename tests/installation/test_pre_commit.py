@@ -223,6 +223,7 @@ def test_deleting_the_last_deployment(tmp_path: Path, hooks: tuple[Path, str]) -
 @pytest.mark.parametrize(
     ("mount", "target"), [("current", "{}/topics.txt"), ("current/topics.txt", "{}")], ids=["file", "folder"]
 )
+@pytest.mark.sample(1)
 def test_a_retargeted_link(tmp_path: Path, hooks: tuple[Path, str], mount: str, target: str) -> None:
     project = configured(tmp_path.name, hooks, "momlint")
     service = f"image: eclipse-mosquitto:2, volumes: ['./{mount}:/mosquitto/config/mosquitto.conf']"

@@ -49,6 +49,7 @@ def faults(text, **options):
     ],
     ids=["removed link", "new link", "cost", "removed broker"],
 )
+@pytest.mark.sample(4)
 def test_the_help_of_the_one_finding_works(before, after, severity, options):
     (finding,) = faults(plan(SQUARE + TOLERATE, *options).replace(before, after))
     assert (finding.code, finding.severity) == ("MOM411", severity)

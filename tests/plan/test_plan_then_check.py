@@ -116,6 +116,7 @@ def documents(name: str) -> nx.Graph:
 @pytest.mark.parametrize("tolerate", ["single-link", "single-broker"])
 @pytest.mark.parametrize("ending", ["yaml", "csv", "parquet"])
 @pytest.mark.slow
+@pytest.mark.sample(8)
 def test_the_published_example_networks(tmp_path: Path, name: str, tolerate: str, ending: str) -> None:
     judge(tmp_path, documents(name), tolerate, ending)
 

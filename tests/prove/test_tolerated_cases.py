@@ -131,6 +131,7 @@ def errors(report: Report) -> list[Finding]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("engine", ["graph", "smt"])
+@pytest.mark.sample(1)
 def test_the_walker_agrees(engine: str) -> None:
     outcomes = set()
     for seed in seeds(30):

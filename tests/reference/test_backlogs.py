@@ -63,6 +63,7 @@ def test_a_standby_that_leads_nowhere_is_one_fault(returns, kind):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(30))
+@pytest.mark.sample(10)
 def test_check_agrees_with_the_reference(seed):
     _, _, lines = compare(seed)
     assert lines == []

@@ -155,6 +155,7 @@ def test_a_hop_rule_limits_a_message_that_arrives_only_under_one_choice():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(20, first=20))
+@pytest.mark.sample(7)
 def test_service_levels_agree_with_the_reference_and_the_laws(seed):
     document = with_levels(seed)
     report = check(document, reduced=is_reduced(seed))
@@ -164,6 +165,7 @@ def test_service_levels_agree_with_the_reference_and_the_laws(seed):
 
 
 @pytest.mark.slow
+@pytest.mark.release
 def test_check_requires_the_routes_of_the_reference_where_features_meet():
     for seed in seeds(38):
         document = combined(seed)

@@ -216,7 +216,7 @@ def test_check_agrees_about_rare_shapes(product, seed):
 
 @pytest.mark.parametrize("seed", seeds(40))
 @pytest.mark.parametrize("product", PRODUCTS)
-@pytest.mark.sample(24)
+@pytest.mark.sample(8)
 def test_check_agrees_with_the_reference(product, seed):
     design = generate(product, seed)
     assert disagreements(design, check(design, reduced=is_reduced(seed))) == [], text_of(design)

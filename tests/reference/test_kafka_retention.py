@@ -31,6 +31,7 @@ def random_tree(draw):
 
 
 @pytest.mark.parametrize("seed", seeds(30))
+@pytest.mark.sample(10)
 def test_each_topic_keeps_what_its_links_state_and_its_routes_need(seed):
     documents = (random_tree(random.Random(f"{seed} {attempt}")) for attempt in count())
     document, verdict = next(

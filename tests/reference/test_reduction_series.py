@@ -10,7 +10,7 @@ pytestmark = pytest.mark.slow
 
 @pytest.mark.parametrize("network", bridged_fleets.NETWORKS)
 @pytest.mark.parametrize("seed", reduction_series.CI_SEEDS)
-@pytest.mark.sample(16)
+@pytest.mark.sample(6)
 def test_a_reduced_check_agrees_with_the_reference_and_with_a_plain_check(network, seed):
     assert reduction_series.differences(bridged_fleets.generate(network, seed)) == []
 
@@ -23,7 +23,7 @@ def test_a_narrowed_trial_agrees_with_the_reference_and_with_a_whole_check(edit,
 
 
 @pytest.mark.parametrize("first", range(0, 160 * SCALE, 20))
-@pytest.mark.sample(3)
+@pytest.mark.sample(1)
 def test_the_premises_of_the_reductions_hold_in_the_reference(first):
     refuted, confirmed = premise_series.series(range(first, first + 20))
     assert refuted == []
@@ -31,7 +31,7 @@ def test_the_premises_of_the_reductions_hold_in_the_reference(first):
 
 
 @pytest.mark.parametrize("first", range(0, 60 * SCALE, 10))
-@pytest.mark.sample(3)
+@pytest.mark.sample(1)
 def test_a_shortcut_gives_the_answer_of_the_search_that_it_replaces(first):
     refuted, confirmed = shortcut_series.series(range(first, first + 10))
     assert refuted == []

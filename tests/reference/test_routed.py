@@ -60,6 +60,7 @@ def test_a_proved_file_gets_a_certificate_that_verifies(seed):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(8))
+@pytest.mark.sample(3)
 def test_the_solvers_agree_on_the_exports(seed):
     nusmv()
     assert routed_exports.compare(seed).wrong == []

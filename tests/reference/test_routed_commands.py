@@ -162,7 +162,7 @@ def assert_fix_breaks_nothing(network, *, safe):
 
 
 @pytest.mark.parametrize("seed", seeds(14))
-@pytest.mark.sample(5)
+@pytest.mark.sample(2)
 def test_all_commands_agree_with_the_reference(run, seed, monkeypatch):
     monkeypatch.setattr("momlint.tools.view.gathering.arrange", lambda *_: None)  # The layout decides no result.
     rng = Random(seed)

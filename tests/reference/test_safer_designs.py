@@ -12,6 +12,7 @@ from tests.support.budget import SCALE
 @pytest.mark.parametrize("name", KINDS)
 @settings(max_examples=8 * SCALE, phases=[Phase.generate])  # A smaller seed gives no smaller file.
 @given(seed=st.integers(0, 9999), rng=st.randoms(use_true_random=True))
+@pytest.mark.sample(2)
 def test_a_harmless_addition_never_fails_a_run(name, seed, rng):
     result = violations(KINDS[name], seed, rng)
     assume(result is not None)

@@ -65,6 +65,7 @@ def brokers_apart(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 @pytest.mark.parametrize("jobs", ["1", "2"])
 @pytest.mark.parametrize("arguments", [["."], ["brokers.yaml", "topology.yaml"]])
 @pytest.mark.slow
+@pytest.mark.sample(2)
 def test_a_fragment_with_brokers_is_checked_with_its_topology(
     run: Run, brokers_apart: Path, arguments: list[str], jobs: str
 ) -> None:

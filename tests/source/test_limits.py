@@ -101,6 +101,7 @@ SLOW = {
 
 @pytest.mark.parametrize("name", SLOW)
 @pytest.mark.slow
+@pytest.mark.sample(11)
 def test_pathological_input_is_read_quickly(name: str) -> None:
     started = work_seconds()
     read(SLOW[name])

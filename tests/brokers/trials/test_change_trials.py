@@ -70,6 +70,7 @@ def assert_whole(outcome, refused):
 
 
 @pytest.mark.parametrize("name", PLANTED)
+@pytest.mark.sample(1)
 def test_the_trial_reports_a_planted_fault(name, trials):
     stage, kind = PLANTED[name][1]
     fault = trials[name].result()[0].fault
@@ -87,6 +88,7 @@ def test_the_trial_reports_a_job_that_removes_nothing(tmp_path):
 
 
 @pytest.mark.parametrize("name", SOUND)
+@pytest.mark.sample(2)
 def test_running_brokers_follow_their_design(name, trials):
     outcome, _ = trials[name].result()
     assert outcome.fault is None

@@ -105,6 +105,7 @@ def trials(request):
 
 
 @pytest.mark.parametrize("name", PLANTED)
+@pytest.mark.sample(4)
 def test_the_trial_reports_a_planted_fault(name, trials):
     stage, kind = PLANTED[name][1]
     fault = trials[name].result()

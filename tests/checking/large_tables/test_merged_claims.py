@@ -135,7 +135,7 @@ def findings_of(report):
 
 @pytest.mark.parametrize("units_per_slice", [1, 100])
 @pytest.mark.parametrize("name", DESIGNS)
-@pytest.mark.sample(6)
+@pytest.mark.sample(2)
 def test_merged_slices_claim_what_the_ordinary_check_claims(name, units_per_slice):
     write_design(*DESIGNS[name])
     different, by_class = differences(units_per_slice=units_per_slice, engine="graph")

@@ -127,6 +127,7 @@ EXCLUSION = "topology.yaml", 'topics: ["{name}"]', 'topics: [{filter: "t1*", den
     ],
     ids=["nothing", "filter", "topic", "unlisted", "link", "exclusion", "prefixes"],
 )
+@pytest.mark.sample(3)
 def test_a_diff_has_the_changes_of_all_rows(edits, topology, expected, both_ways):
     write_versions(edits, topology)
     (whole_code, whole), (code, sample) = both_ways("diff", "old", "new")
@@ -197,6 +198,7 @@ def test_a_diagram_of_a_file_without_classes_has_all_topics():
 
 
 @pytest.mark.parametrize("is_parquet", [False, True])
+@pytest.mark.sample(1)
 def test_an_inventory_has_the_state_of_each_topic(is_parquet):
     write_registry(".", "kafka-prefixes", 30, sites=5, teams=3, mistakes=["unlisted", "second-row"])
     if is_parquet:

@@ -12,6 +12,7 @@ from tests.support.budget import seeds
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(8))
+@pytest.mark.sample(3)
 def test_slices_change_no_result_of_a_random_file(seed, tmp_path):
     different, _ = compare_random(seed, tmp_path)
     assert different == {}
@@ -19,6 +20,7 @@ def test_slices_change_no_result_of_a_random_file(seed, tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("shape", SHAPES)
+@pytest.mark.sample(2)
 def test_a_sound_registry_is_proved_with_the_same_settings(shape, tmp_path):
     write_registry(tmp_path, shape, 60, sites=5, teams=3)
     with contextlib.chdir(tmp_path):

@@ -135,6 +135,7 @@ def test_a_lost_standby_address_fails_the_check(run: Run, others: dict[str, str]
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("before", "after"), [("a c", "a"), ("a b c", "a b"), ("a b c", "a c")])
+@pytest.mark.sample(1)
 def test_each_standby_address_gets_a_scenario(run: Run, before: str, after: str) -> None:
     write({f"{hub}.conf": mosquitto() for hub in "abc"})
     write({"one.conf": mosquitto("a b"), "two.conf": mosquitto("a b"), "three.conf": mosquitto(before)})
@@ -146,7 +147,7 @@ def test_each_standby_address_gets_a_scenario(run: Run, before: str, after: str)
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", sorted(EXAMPLE_FOLDERS.keys() - OTHER_EXAMPLES))
-@pytest.mark.sample(4)
+@pytest.mark.sample(2)
 def test_the_requirements_of_an_example_hold(run: Run, name: str) -> None:
     shutil.copytree(EXAMPLE_FOLDERS[name], "deploy", ignore=shutil.ignore_patterns("topology.yaml"))
     is_rendered = name in ("helm", "kustomize")

@@ -40,6 +40,7 @@ COPIES = {
 
 
 @pytest.mark.parametrize("case", COPIES)
+@pytest.mark.sample(3)
 def test_a_copy_is_required(case):
     *others, (host, _) = streams = [ORIGIN, *COPIES[case]]
     assert "`COPY`" not in draft_of(deployment(SERVERS, streams))

@@ -117,6 +117,7 @@ def lines_of(block):
     ],
     ids=["key", "item", "slip", "entry", "new topic", "deployed line", "deployed value", "deployed port"],
 )
+@pytest.mark.sample(3)
 def test_a_base_adds_to_the_plain_block(files, file, old, new, quoted):
     start_from(files if isinstance(files, dict) else {file: files})
     change(file, old, new)

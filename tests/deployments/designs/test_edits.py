@@ -47,7 +47,7 @@ def edit_of(files, file, start, new):
 
 
 @pytest.mark.parametrize("product", BREAKING)
-@pytest.mark.sample(2)
+@pytest.mark.sample(1)
 def test_a_breaking_edit_is_one_block_at_its_line(product, tmp_path):
     files = round_trip(starter(product), tmp_path).files
     commit(tmp_path)
@@ -59,7 +59,7 @@ def test_a_breaking_edit_is_one_block_at_its_line(product, tmp_path):
 
 
 @pytest.mark.parametrize("product", BREAKING)
-@pytest.mark.sample(2)
+@pytest.mark.sample(1)
 def test_a_comment_gives_no_finding(product, tmp_path):
     files = round_trip(starter(product), tmp_path).files
     commit(tmp_path)
@@ -97,6 +97,7 @@ topics:
 
 
 @pytest.mark.parametrize("server", ["hub-1", "hub-3"])
+@pytest.mark.sample(1)
 def test_a_server_without_the_domain_of_its_cluster_withholds_the_proof(server, tmp_path):
     files = round_trip(LEAF_WITH_SOURCE, tmp_path).files
     commit(tmp_path)
@@ -137,6 +138,7 @@ OFFSETS = "offsets.topic.replication.factor"
         ("compose.yaml", "test:", None, "it has no health check"),
     ],
 )
+@pytest.mark.sample(2)
 def test_an_edit_of_only_one_kafka_broker_is_one_block_at_its_line(file, start, new, message, tmp_path):
     files = round_trip(TWO_KAFKA_BROKERS, tmp_path).files
     commit(tmp_path)

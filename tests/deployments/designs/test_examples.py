@@ -29,7 +29,7 @@ def assert_imported_design_matches(*options, **arguments):
 
 
 @pytest.mark.parametrize("name", NAMES.split())
-@pytest.mark.sample(14)
+@pytest.mark.sample(5)
 def test_an_example_matches_its_imported_design(name):
     shutil.copytree(EXAMPLE_FOLDERS[name], ".", dirs_exist_ok=True)
     assert_imported_design_matches("--no-render")

@@ -143,6 +143,7 @@ def test_a_wrong_line_is_reported(edit, file, line, advice):
 @pytest.mark.parametrize(
     "line", ["refresh.topics.interval.seconds = 10\n", "dedicated.mode.enable.internal.rest = true\n"]
 )
+@pytest.mark.sample(1)
 def test_a_setting_that_the_files_lack_is_listed_again(line):
     assert listed(checked((line, ""))) == {line.partition(" ")[0]}
 

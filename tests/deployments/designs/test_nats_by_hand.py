@@ -110,6 +110,7 @@ def test_the_files_are_proved_and_the_settings_have_their_names(logins, tmp_path
         ("_INBOX_till", "_INBOX", "MOM819", "users.conf"),
     ],
 )
+@pytest.mark.sample(4)
 def test_a_mistake_is_one_block(logins, old, new, code, file, tmp_path):
     report = checked(logins, tmp_path, old, new)
     assert [(finding.code, Path(finding.file).name) for finding in blocks(report)] == [(code, file)]

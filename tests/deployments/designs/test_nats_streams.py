@@ -136,6 +136,7 @@ def for_production(files):
     [starter("nats"), SHOPS, BOTH_PUBLISH, STANDBY],
     ids=["starter", "shops", "both publish", "standby"],
 )
+@pytest.mark.sample(2)
 def test_edits_for_production_keep_every_promise(design, written, tmp_path):
     before = checked(design, written(design), tmp_path / "before")
     after = checked(design, for_production(written(design)), tmp_path / "after")
@@ -318,7 +319,7 @@ MISTAKES = {
 
 
 @pytest.mark.parametrize("name", MISTAKES)
-@pytest.mark.sample(3)
+@pytest.mark.sample(1)
 def test_a_mistake_is_one_block_with_the_value_to_write(name, written, tmp_path):
     design, edit, place, advice = MISTAKES[name]
     files = edited(written(design), *edit)

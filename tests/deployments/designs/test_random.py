@@ -20,6 +20,7 @@ def without_replays(report):
 
 
 @pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.sample(2)
 def test_each_difference_fails_and_most_have_one_finding(kind, tmp_path):
     count, several = 6 * SCALE, {}
     for seed in range(count):

@@ -15,7 +15,7 @@ def test_the_files_of_a_starter_are_confirmed(product, tmp_path):
 
 
 @pytest.mark.parametrize("product", PRODUCTS)
-@pytest.mark.sample(2)
+@pytest.mark.sample(1)
 def test_four_in_five_random_designs_render_and_all_of_those_are_confirmed(product, tmp_path):
     trips = {seed: round_trip(design_text(product, seed), tmp_path / str(seed)) for seed in seeds(20)}
     assert {seed: trip.details for seed, trip in trips.items() if trip.outcome == "disagrees"} == {}

@@ -46,6 +46,7 @@ def test_the_files_are_proved_and_the_verdict_names_the_stream(loss, tmp_path):
 
 @pytest.mark.parametrize("engine", ["graph", "smt"])
 @pytest.mark.parametrize(("loss", "code"), [("scenario", "MOM506"), ("cluster", "MOM502"), ("link", "MOM502")])
+@pytest.mark.sample(2)
 def test_the_loss_of_a_protected_cluster_still_fails(loss, code, engine, tmp_path):
     round_trip(DESIGN + LOSSES[loss], tmp_path)
     assert code in errors(checked(tmp_path, LOSSES[loss].replace("unprotected: [vault], ", ""), engine))

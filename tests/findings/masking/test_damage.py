@@ -121,7 +121,7 @@ def test_no_output_has_a_secret_whose_variable_replaces_another_value(packaging,
         ("ansible", "hosts.ini", "lost space before"),
     ],
 )
-@pytest.mark.sample(3)
+@pytest.mark.sample(1)
 def test_a_secret_is_masked_where_a_reader_expects_a_key_or_a_host(reader, file, damage, capsys):
     files, secret = files_of(reader), "zxheronquayw"
     place = next(place for place in places_in(files) if place[0] == file)

@@ -98,6 +98,7 @@ def test_no_output_about_a_fault_behind_a_secret_depends_on_its_length(file, tex
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(1))
 @pytest.mark.parametrize("reader", ["mosquitto", "nats", "compose"])
+@pytest.mark.sample(1)
 def test_no_output_about_a_damaged_file_depends_on_the_length_of_its_secret(reader, seed, capsys):
     chance, files = random.Random(f"{reader} {seed}"), files_of(reader)
     place, damage = chance.choice([*places_in(files)]), chance.choice([*DAMAGES])

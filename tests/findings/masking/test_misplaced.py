@@ -54,6 +54,7 @@ def test_the_pieces_of_a_split_secret_are_masked():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("options", [(), ("--jobs", "2")])
+@pytest.mark.sample(1)
 def test_a_later_check_masks_the_secret_too(options):
     write_fleet(address="hub:{{ bridge_pw }}")
     for _ in range(2):

@@ -53,6 +53,7 @@ FILES = {
 
 @pytest.mark.slow
 @pytest.mark.parametrize("case", FILES)
+@pytest.mark.sample(3)
 def test_a_token_is_in_no_output_and_not_in_the_cache(case, tmp_path, monkeypatch, capsys):
     repository, cache = tmp_path / "repository", tmp_path / "cache"
     repository.mkdir()

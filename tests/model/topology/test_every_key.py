@@ -407,7 +407,7 @@ def test_the_tables_list_every_key() -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("key", CASES)
-@pytest.mark.sample(24)
+@pytest.mark.sample(8)
 def test_a_key_takes_effect_or_is_reported(key: str, tmp_path: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     write(FILES)

@@ -42,6 +42,7 @@ def outcome(text):
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(6))
 @pytest.mark.parametrize("is_bridged", [False, True])
+@pytest.mark.sample(4)
 def test_a_short_file_gives_the_findings_of_its_expansion(seed, is_bridged, run):
     short = short_file(Random(seed), is_bridged=is_bridged)
     expected = outcome(json.dumps(long_file(short), indent=1))

@@ -27,6 +27,7 @@ A_BLOCK = 25
 @pytest.mark.slow
 @pytest.mark.parametrize("generate", GENERATORS)
 @pytest.mark.usefixtures("bounded_search")
+@pytest.mark.sample(1)
 def test_engines_match_brute_force(block: int, generate: Callable[..., str]) -> None:
     rng = random.Random(f"relay {block}")
     seen: set[str] = set()

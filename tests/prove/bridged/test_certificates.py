@@ -96,6 +96,7 @@ def test_what_cannot_be_verified_is_not_certified(config, options, reason, capsy
 
 @pytest.mark.slow
 @pytest.mark.parametrize("generate", brute.GENERATORS)
+@pytest.mark.sample(1)
 def test_random_topologies_are_certified_only_without_loops(generate, monkeypatch):
     monkeypatch.setattr(steps, "BASE_STEPS", 2_000)
     monkeypatch.setattr(steps, "MAX_PREFIX", 30)

@@ -158,6 +158,7 @@ def all_paths(links: Sequence[Json], broker: str, path: list[int]) -> Iterator[l
 
 @pytest.mark.slow
 @pytest.mark.parametrize("block", seeds(2))
+@pytest.mark.sample(1)
 def test_outages_and_certificates_agree_with_the_oracle(block, monkeypatch):
     monkeypatch.setattr(survival, "PRUNE_FROM", 0 if block % 2 else survival.PRUNE_FROM)
     seen: Counter[str] = Counter()
@@ -169,6 +170,7 @@ def test_outages_and_certificates_agree_with_the_oracle(block, monkeypatch):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("block", seeds(2))
+@pytest.mark.sample(1)
 def test_nusmv_and_z3_agree_on_the_oracle_s_topologies(block, monkeypatch):
     monkeypatch.setattr(spec_choices, "MAX_LISTED", 0 if block % 2 else 1_000)
     seen: Counter[str] = Counter()
@@ -207,6 +209,7 @@ def required(source: str, target: str) -> Json:
 
 
 @pytest.mark.slow
+@pytest.mark.release
 def test_fifty_choices_in_a_row_are_decided():
     specs = [{"name": "arrives", "ctl": "src = n0 -> EF loc = n50"}, {"name": "ends", "ltl": "src = n0 -> F loc = n50"}]
     links = diamonds(50)

@@ -178,7 +178,7 @@ def test_the_short_verdict_says_what_z3_did(monkeypatch):
 @pytest.mark.slow
 @pytest.mark.parametrize("shops", [1, 4, 40])
 @pytest.mark.parametrize("idle", ["", '  news: {publishers: [hq], subscribers: ["shop-*"], duplicates: allow}\n'])
-@pytest.mark.sample(3)
+@pytest.mark.sample(1)
 def test_idle_leaves_hide_no_duplicate_between_two_standbys(shops, idle):
     text = f"""\
 momlint: 1

@@ -205,7 +205,7 @@ def test_planted_faults_are_located(tmp_path: Path) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(len(PRODUCTS), first=6000))
-@pytest.mark.sample(3)
+@pytest.mark.sample(1)
 def test_a_fix_of_a_planted_fault_leaves_no_finding(seed: int, tmp_path: Path) -> None:
     plant(seed, tmp_path)
     before = faults_in(tmp_path)

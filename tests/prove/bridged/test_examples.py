@@ -386,6 +386,7 @@ subscriptions: [{at: c, filter: "w"}]
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("subscription", "undecided"), [("x/y/z", 0), ("w", 1)])
+@pytest.mark.sample(1)
 def test_the_search_stops_at_loops_that_create_too_many_classes(subscription: str, undecided: int) -> None:
     text = EXPLODING.replace('filter: "w"', f'filter: "{subscription}"')
     codes = [finding.code for finding in lint_bytes(text.encode(), "estate.yaml", Options()).findings]

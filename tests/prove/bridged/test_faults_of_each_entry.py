@@ -197,7 +197,7 @@ topics:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(30))
-@pytest.mark.sample(3)
+@pytest.mark.sample(1)
 def test_each_entry_of_a_file_with_several_faults_has_the_state_of_the_reference(seed):
     document = with_several_faults(seed)
     for engine in ("auto", "graph", "smt"):

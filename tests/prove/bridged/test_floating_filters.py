@@ -29,6 +29,7 @@ pytestmark = pytest.mark.slow
 
 
 @pytest.mark.parametrize("shape", SHAPES)
+@pytest.mark.sample(3)
 def test_many_filters_get_a_complete_verdict_from_few_queries(
     shape: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

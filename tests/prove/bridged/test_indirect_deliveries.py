@@ -137,6 +137,7 @@ def test_a_wider_publication_does_not_hide_a_covered_one(filters):
 
 
 @pytest.mark.slow
+@pytest.mark.sample(1)
 def test_many_sites_with_their_own_prefixes_are_decided():
     sites = [f"s{number}" for number in range(MAX_FAILURES // 2 + 1)]
     design = plant("+/line/#", [], tolerate={"links": 1})

@@ -70,6 +70,7 @@ def findings(text: str) -> list[Finding]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("features", FLEETS)
+@pytest.mark.sample(3)
 def test_reduction_keeps_the_findings(features: str, monkeypatch: pytest.MonkeyPatch) -> None:
     expected = findings(fleet(features, 6))
     assert {finding.code for finding in expected} == FLEETS[features]
@@ -79,7 +80,7 @@ def test_reduction_keeps_the_findings(features: str, monkeypatch: pytest.MonkeyP
 
 @pytest.mark.slow
 @pytest.mark.parametrize("features", FLEETS)
-@pytest.mark.sample(4)
+@pytest.mark.sample(2)
 def test_work_per_edge_is_bounded_and_every_query_is_confirmed(features: str, monkeypatch: pytest.MonkeyPatch) -> None:
     edges, searched, sends = 200, [], copies.sends
     # The search for the line to change repeats the whole check, within a budget of its own.

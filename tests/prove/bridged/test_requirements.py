@@ -134,6 +134,7 @@ def test_a_publication_that_reaches_no_subscription(reduce_from, monkeypatch):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("generate", brute.GENERATORS)
+@pytest.mark.sample(1)
 def test_random_requirements_agree_with_the_oracle_and_the_solver(generate, monkeypatch):
     seen, saturations = Counter(), Mock(wraps=renaming_loops.Saturation)
     monkeypatch.setattr(renaming_loops, "Saturation", saturations)

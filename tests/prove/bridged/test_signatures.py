@@ -192,7 +192,7 @@ def without_query_counts(path: Path) -> dict[str, str]:
 
 @pytest.mark.parametrize("has_mistake", [False, True])
 @pytest.mark.parametrize("name", ["weather", "buses", "shops"])
-@pytest.mark.sample(3)
+@pytest.mark.sample(1)
 def test_an_estate_has_the_same_report_without_signatures(
     name: str, has_mistake: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

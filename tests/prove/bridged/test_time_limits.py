@@ -72,6 +72,7 @@ def check(*options: str) -> tuple[dict[str, str], list[dict[str, Any]]]:
 
 
 @pytest.mark.parametrize("engine", ["auto", "graph"])
+@pytest.mark.sample(1)
 def test_an_expensive_requirement_leaves_the_others_decided(engine: str, monkeypatch: pytest.MonkeyPatch) -> None:
     costly = costing(100, judge._Check.run, lambda self, *_: self._name == "slow")
     monkeypatch.setattr(judge._Check, "run", costly)
@@ -91,6 +92,7 @@ def test_a_requirement_that_is_expensive_only_after_a_failure_is_undecided(monke
 
 
 @pytest.mark.parametrize("blocks", [1, 32])
+@pytest.mark.sample(1)
 def test_an_expensive_query_of_the_solver_leaves_the_others_decided(
     blocks: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:

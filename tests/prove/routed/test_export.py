@@ -68,6 +68,7 @@ def nusmv_answers(run, *options):
 
 @pytest.mark.parametrize("seed", seeds(4))
 @pytest.mark.parametrize("options", [[], ["--literal"]], ids=["default", "literal"])
+@pytest.mark.sample(3)
 def test_both_solvers_agree_with_a_walker(run, seed, options):
     topology = random_topology(Random(seed))
     Path("t.yaml").write_text(yaml.safe_dump(topology))

@@ -101,6 +101,7 @@ def write_mixed_repository():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("mode", ["packed", "released", "unpackable", "workers"])
+@pytest.mark.sample(2)
 def test_the_report_is_that_of_a_run_which_keeps_everything(monkeypatch, mode):
     write_mixed_repository()
     expected = [run("check", ".", "--format", form) for form in ("json", "text")]

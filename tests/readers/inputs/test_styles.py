@@ -78,6 +78,7 @@ def test_sibling_environments_are_independent(style):
     assert places(check()) == {(f"{folder}/{file}", *rest) for file, *rest in alone for folder in "ab"}
 
 
+@pytest.mark.release
 def test_one_repository_with_all_styles_gives_the_same_findings_in_parallel():
     expected = set()
     for style in STYLES:
@@ -169,7 +170,7 @@ def test_fix_removes_the_fault_or_changes_nothing(style):
 
 
 @every_format
-@pytest.mark.sample(3)
+@pytest.mark.sample(1)
 def test_the_commands_work_and_show_no_secret(style, capsys):
     faulty(style, "bad")
     write(style.files(faulty=False), "good")

@@ -41,6 +41,7 @@ def planted(report):
 
 @pytest.mark.parametrize("packaging", READ)
 @pytest.mark.parametrize("name", PRODUCTS)
+@pytest.mark.sample(19)
 def test_a_wrong_port_is_found_or_the_broker_is_named(name, packaging):
     product = PRODUCTS[name]
     clean = checked(packaging(product.broker, product.client()))

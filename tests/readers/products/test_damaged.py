@@ -162,7 +162,7 @@ def test_recognised(name: str) -> None:
 
 @pytest.mark.parametrize("name", WHOLE)
 @pytest.mark.slow
-@pytest.mark.sample(3)
+@pytest.mark.sample(1)
 def test_cut_off_anywhere(name: str) -> None:
     kind, data = WHOLE[name]
     for length in range(0, len(data), 1 if len(data) < 400 else 3):

@@ -60,6 +60,7 @@ def tagged(rng: random.Random) -> tuple[str, dict[str, tuple[list[str], list[str
 @pytest.mark.parametrize("block", seeds(1))
 @pytest.mark.parametrize("engine", ["graph", "auto"])
 @pytest.mark.slow
+@pytest.mark.sample(1)
 def test_disallowed_brokers_match_brute_force(engine: str, block: int) -> None:
     seen = set()
     for seed in range(block * A_BLOCK, (block + 1) * A_BLOCK):

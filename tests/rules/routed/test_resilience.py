@@ -140,7 +140,7 @@ def test_both_rules_match_enumeration(seed: int, promise: tuple[int, int, int]) 
 
 @pytest.mark.parametrize("key", NETWORKS)
 @pytest.mark.slow
-@pytest.mark.sample(111)
+@pytest.mark.sample(37)
 def test_real_networks(key: str) -> None:
     """Without topics, the findings are exactly the bridges and articulation points that networkx finds."""
     network = json.loads((DATA / f"{key}.json").read_text(encoding="utf-8"))

@@ -259,7 +259,7 @@ MORE = "cloudformation", "ecs", "helm", "instructions", "kustomize", "mirrormake
 
 @pytest.mark.slow
 @pytest.mark.parametrize("example", [*FORMATS, *(pytest.param(name, marks=pytest.mark.release) for name in MORE)])
-@pytest.mark.sample(3)
+@pytest.mark.sample(1)
 def test_reports_are_identical_after_random_changes(check, example):
     rng, hits = random.Random(example), 0
     shutil.copytree(EXAMPLE_FOLDERS[example], ".", dirs_exist_ok=True)

@@ -72,6 +72,7 @@ def evaluated(check, monkeypatch):
         ({"pods/mq.yaml": POD.replace("name: mq", "name: broker")}, {"pods"}),
     ],
 )
+@pytest.mark.sample(2)
 def test_an_edit_repeats_only_the_scripts_that_read_the_file(check, evaluated, edit, touched):
     check()
     assert evaluated == {"shovel", "edge", "pods"}
@@ -120,6 +121,7 @@ def test_the_cache_holds_no_password_of_a_script(check, evaluated, conversion, p
 
 
 @pytest.mark.parametrize("seed", seeds(3))
+@pytest.mark.sample(1)
 def test_random_edits_of_scripts(check, evaluated, seed):
     chance = random.Random(seed)
     reports = {str(check())}

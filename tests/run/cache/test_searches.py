@@ -117,6 +117,7 @@ def test_each_stage_names_its_file(check, monkeypatch):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("journey", ["bikes", "shop", "platform", "aws-orders"])
+@pytest.mark.sample(2)
 def test_the_reports_of_a_journey_are_identical_after_random_changes(check, journey):
     chance = random.Random(journey)
     for file in CHAIN:

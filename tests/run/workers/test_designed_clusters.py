@@ -27,6 +27,7 @@ def assert_serial_report(files, runner, *, is_eager=False):
 
 
 @pytest.mark.parametrize("product", PRODUCTS)
+@pytest.mark.sample(1)
 def test_workers_check_whole_designs(product, spark, tmp_path):
     runner = Watching(spark)
     assert_serial_report([written(tmp_path, product, seed) for seed in seeds(4)], runner)

@@ -64,6 +64,7 @@ def test_two_checks_share_a_session_and_leave_it_unchanged(session: Any, spark: 
     assert not spark.session.spark.sparkContext.listArchives
 
 
+@pytest.mark.release
 def test_stages_with_the_same_number_do_not_mix(session: Any) -> None:
     for text in ("first", "second"):
         with on_spark(session, ShardLimits(), print) as runner:
@@ -102,6 +103,7 @@ def test_each_inventory_keeps_its_rows_on_the_executors(session: Any, estate: Pa
     assert (first["brokers"].count(), second["brokers"].count()) == (6, 2)
 
 
+@pytest.mark.release
 def test_an_inventory_works_where_spark_refuses_to_cache(
     session: Any, estate: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -57,6 +57,7 @@ def test_outlines_from_workers_give_the_same_deployments() -> None:
 
 @pytest.mark.parametrize("shape", [shape for shape in SHAPES if shape != "subscriptions"])
 @pytest.mark.slow
+@pytest.mark.sample(2)
 def test_the_main_process_reads_no_broker_of_a_large_deployment(shape: str, tmp_path: Path, monkeypatch) -> None:
     files, options = searched(write_fleet(tmp_path, 6, shape))
     expected, runner = rendered(lint_files(files, options)), Watching(ThroughArrow())

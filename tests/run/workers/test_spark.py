@@ -44,6 +44,7 @@ def test_paths_are_relative_to_the_driver(spark: OnSpark, tmp_path: Path, monkey
 
 
 @pytest.mark.parametrize("engine", ["graph", "smt"])
+@pytest.mark.sample(1)
 def test_one_overlay_in_parts_gives_the_same_report(engine: str, spark: OnSpark, tmp_path: Path) -> None:
     path = tmp_path / "torus.mom.yaml"
     path.write_text(large_topology(5, 6, 200, damaged=4))
@@ -150,6 +151,7 @@ def test_unreadable_table_urls_are_reported(spark: OnSpark, elsewhere: tuple[Pat
     assert not any(fetched.data for fetched in found.values())
 
 
+@pytest.mark.release
 def test_the_inventory_reads_remote_tables(spark: OnSpark, elsewhere: tuple[Path, str]) -> None:
     folder, address = elsewhere
     text = planned(folder, 100.0)

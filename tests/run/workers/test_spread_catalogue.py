@@ -62,6 +62,7 @@ def with_row(row):
         pytest.param("utf-8-sig", "\r", marks=pytest.mark.slow),
     ],
 )
+@pytest.mark.sample(5)
 def test_a_mistake_in_a_later_block_is_reported_at_its_line(row, code, encoding, newline):
     write_tables(with_row(row), encoding=encoding, newline=newline)
     executors = LocalExecutors()

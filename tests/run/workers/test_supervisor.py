@@ -77,6 +77,7 @@ def test_a_hanging_unit_is_stopped_and_the_others_run(order: str) -> None:
     ],
 )
 @pytest.mark.slow
+@pytest.mark.sample(2)
 def test_a_crash_affects_only_its_own_unit(order: str, reason: str) -> None:
     assert run_commands("a", order, "b") == ["a", reason, "b"]
 

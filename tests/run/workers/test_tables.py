@@ -158,6 +158,7 @@ def test_the_last_stage_reads_only_the_faulty_destination(monkeypatch: pytest.Mo
 
 @pytest.mark.slow
 @pytest.mark.parametrize("column", ["to", "via", None])
+@pytest.mark.sample(1)
 def test_invalid_tables_give_the_same_report(column: str | None) -> None:
     part = write_planned(Path(FILE), RING)[1]
     if column is None:

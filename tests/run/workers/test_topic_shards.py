@@ -251,6 +251,7 @@ def assert_solver_is_sharded(folder: Path, runner: Runner, *, has_mistake: bool)
 
 
 @pytest.mark.parametrize("has_mistake", [False, True])
+@pytest.mark.sample(1)
 def test_the_solver_and_its_replays_in_a_pool(tmp_path: Path, has_mistake: bool) -> None:
     with Processes(2, ShardLimits()) as pool:
         assert_solver_is_sharded(tmp_path, pool, has_mistake=has_mistake)

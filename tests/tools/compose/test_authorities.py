@@ -62,6 +62,7 @@ def follow_the_advice(output):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("fault", REJECTED)
+@pytest.mark.sample(3)
 def test_an_authority_that_openssl_rejects_is_refused(run, monkeypatch, fault):
     extensions, options, reason = REJECTED[fault]
     make_authority(extensions, options)

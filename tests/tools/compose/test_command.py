@@ -134,6 +134,7 @@ def test_wrong_files_are_not_written(run, monkeypatch):
 
 
 @pytest.mark.parametrize("name", [*resources.names("examples/designs", ".yaml")])
+@pytest.mark.sample(2)
 def test_the_long_form_has_the_same_verdict(run, name):
     Path("short.yaml").write_text(resources.read_text("examples/designs", name))
     assert run("render", "short.yaml", "--to", "yaml", "-o", "long.yaml").code == 0

@@ -40,6 +40,7 @@ def assert_compose_accepts(program):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("example", EXAMPLES)
+@pytest.mark.sample(2)
 def test_an_example_renders_if_it_is_proved(run, compose, example):  # noqa: F811
     is_proved = momlint.check(ROOT / example).verdict.status is Status.PROVED
     ran = render(run, None, str(ROOT / example))

@@ -143,6 +143,7 @@ def failing_at(call_number, function, error):
 
 
 @pytest.mark.parametrize("failing_write", [1, 2, 4, 5])
+@pytest.mark.sample(2)
 def test_a_full_disk_leaves_whole_files_and_the_run_can_be_repeated(run, monkeypatch, failing_write):
     render(run, shops(3))
     old = contents()
@@ -162,6 +163,7 @@ def test_a_full_disk_leaves_whole_files_and_the_run_can_be_repeated(run, monkeyp
 
 
 @pytest.mark.parametrize("interrupted_rename", [2, 3, 1, 4, 5])
+@pytest.mark.sample(2)
 def test_an_interrupted_run_can_be_followed_by_one_for_another_design(run, monkeypatch, interrupted_rename):
     render(run, shops(3))
     shutil.copytree("deploy", "undisturbed")

@@ -57,6 +57,7 @@ def replace(file, old, new):
         ('[{filter: "car*", deny: true}, {filter: ore, deny: true}, "*"]', {"orders", "other"}),
     ],
 )
+@pytest.mark.sample(2)
 def test_a_flow_reads_no_more_than_prefixes_require(topics, readable):
     confirmed(design(ORDERS, CARDS, links=[f"{FLOW}, topics: {topics}"]))
     names = ("orders", "ore", "other", "cards", "__consumer_offsets")
@@ -107,6 +108,7 @@ def test_a_flow_without_a_grant_fails(cluster, grant, lacking):
         ("overrides/brokers.env", "# KAFKA_LOG4J_ROOT_LOGLEVEL=WARN", "KAFKA_SUPER_USERS=User:me", "", "brokers.env"),
     ],
 )
+@pytest.mark.sample(2)
 def test_a_job_or_a_server_that_cannot_log_in_fails(file, old, new, reason, at):
     confirmed(design(ORDERS, links=[f"{FLOW}, topics: [orders]"]))
     replace(file, old, new)

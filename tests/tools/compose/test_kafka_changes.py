@@ -104,6 +104,7 @@ def test_a_retention_that_the_design_has_lost_goes_back_to_the_default(run):
 
 
 @pytest.mark.parametrize(("max_age", "days"), [("2h", 7), ("30d", 30)])
+@pytest.mark.sample(1)
 def test_a_mirror_whose_flow_stops_copying_retentions_keeps_the_longer_one(run, max_age, days):
     written(run, backlog(max_age))
     written(
@@ -235,6 +236,7 @@ def test_a_line_that_the_job_refuses_is_an_error(run, line):
 
 
 @pytest.mark.parametrize(("max_age", "findings"), [("21d", []), ("2d", [("topology.yaml", "MOM847", "error")] * 2)])
+@pytest.mark.sample(1)
 def test_a_comparison_knows_what_the_job_applies(run, max_age, findings):
     """A shorter retention applies to the topic and to its mirror."""
     written(run, backlog("3d"))

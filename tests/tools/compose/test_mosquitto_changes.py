@@ -149,6 +149,7 @@ def test_a_backlog_under_an_old_prefix_is_refused(run):
 
 
 @pytest.mark.parametrize("brokers", ["[shop, hub]", EXTERNAL])
+@pytest.mark.sample(1)
 def test_a_bridge_cancels_the_subscriptions_of_all_earlier_runs(run, brokers):
     designs = [downlink(each, brokers=brokers) for each in ("prices/#", "prices/a/#", "prices/a/b")]
     assert "and checked them" in changed(run, *designs[:1])
@@ -196,6 +197,7 @@ def limited(*limits):
 
 
 @pytest.mark.parametrize(("old", "new"), [(5000, 4000), ("unlimited", 5000)])
+@pytest.mark.sample(1)
 def test_a_smaller_backlog_is_a_loss(run, old, new):
     changed(run, limited(new), limited(old))
     assert f"each session at `shop` would hold only {new:,} messages" in refused(run, limited(new))
@@ -226,6 +228,7 @@ REMINDER = "render the unchanged design again with `--allow-loss`"
 
 
 @pytest.mark.parametrize("arguments", [(), ("--allow-loss",)])
+@pytest.mark.sample(1)
 def test_a_durable_folder_of_0_11_takes_two_steps(run, of_0_11, arguments):
     assert REMINDER in changed(run, of_0_11, arguments=arguments)
     assert (lines("hub/acl", "pattern"), lines("shop/acl", "pattern")) == (["pattern read sales/#"], [])

@@ -169,6 +169,7 @@ PRICES = f'"name": "prices.eu", "durable": true, "auto_delete": false, {QUORUM}'
     ],
     ids=["length", "expires", "ttl", "own-length", "subscriber", "replicas", "one-uri", "classic", "wide", "narrow"],
 )
+@pytest.mark.sample(4)
 def test_a_weakened_line_fails_there(broker, old, new):
     confirmed(ESTATE)
     line = edit(f"{broker}/definitions.json", old, new)

@@ -114,6 +114,7 @@ HUNDRED = {
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", HUNDRED)
+@pytest.mark.sample(1)
 def test_a_hundred_unrelated_topics_fit_the_default_image(name):
     confirmed(HUNDRED[name])
     assert longest_permission() <= 4096

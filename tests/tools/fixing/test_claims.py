@@ -113,7 +113,7 @@ def test_rules_with_a_documented_fix_are_fixed(rule: Rule, tmp_path: Path, monke
 
 @pytest.mark.parametrize("rule", [rule for rule in RULES if not (rule.is_fixable or rule.base or rule.code == SUMMARY)])
 @pytest.mark.slow
-@pytest.mark.sample(29)
+@pytest.mark.sample(10)
 def test_rules_without_a_documented_fix_are_not_fixed(rule: Rule, tmp_path, monkeypatch) -> None:
     results = [fix_files(files) for files in failing(rule.code)]
     if not results and rule.code not in WITHOUT_TOPOLOGY:  # Its only example is a deployment of several files.

@@ -65,6 +65,7 @@ def looked_up(
 
 
 @pytest.mark.parametrize("file", TOPOLOGIES, ids=lambda file: str(Path(file).relative_to(CHECKOUT)))
+@pytest.mark.sample(107)
 def test_every_name_that_is_looked_up_is_known(monkeypatch: pytest.MonkeyPatch, file: str) -> None:
     check_looked_up(monkeypatch, Path(file).read_bytes().decode("utf-8", "replace"), file)
 

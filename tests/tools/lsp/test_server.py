@@ -147,6 +147,7 @@ def test_go_to_definition(tmp_path: Path) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("line_end", ["\n", "\r\n"])
+@pytest.mark.sample(1)
 def test_rename_changes_only_the_name(tmp_path: Path, line_end: str) -> None:
     async def scenario(editor: Editor) -> None:
         text = RIGHT.replace("\n", line_end)
@@ -301,6 +302,7 @@ def test_completion(tmp_path: Path) -> None:
         (lsp.PositionEncodingKind.Utf16, "utf-16-le"),
     ],
 )
+@pytest.mark.sample(1)
 def test_position_encoding_is_negotiated(tmp_path: Path, encoding: lsp.PositionEncodingKind, units: str) -> None:
     async def all_of_it() -> None:
         editor = Editor(tmp_path.resolve())

@@ -67,6 +67,7 @@ def test_without_a_failure_every_packet_takes_two_hops() -> None:
     ("script", "until", "fail", "heal"), [("short-outage", 80.0, 30.0, 60.0), ("long-outage", 150.0, 50.0, 100.0)]
 )
 @pytest.mark.slow
+@pytest.mark.sample(1)
 def test_example_failure_scripts(script: str, until: float, fail: float, heal: float) -> None:
     """PCRT converges sooner than OSPF at the same detection time and loses fewer packets; the detour is 1-2-6-5-3."""
     text = (SIX.parent / f"{script}.txt").read_text(encoding="utf-8")

@@ -97,6 +97,7 @@ def test_a_form_asks_before_it_replaces_a_newer_value(browser, file):
 
 
 @pytest.mark.parametrize("is_answer_slow", [True, False])
+@pytest.mark.sample(1)
 def test_a_double_click_removes_one_subscription(browser, file, is_answer_slow):
     """After a fast answer, the second click hits the button of the next subscription."""
     with tabs(browser, file):
@@ -257,6 +258,7 @@ STEPS = st.tuples(st.sampled_from(ACTIONS), st.integers(0, 1), st.sampled_from("
 @settings(max_examples=4 * SCALE, deadline=None, phases=[Phase.explicit, Phase.generate], database=None)
 @given(st.lists(STEPS, min_size=20, max_size=30))
 @example([(action, number % 2, "a") for number, action in enumerate(ACTIONS * 2)])
+@pytest.mark.release
 def test_each_confirmed_edit_is_saved_unless_the_user_drops_it(browser, steps):
     with tempfile.TemporaryDirectory() as folder:
         file = Path(folder, "topology.yaml")

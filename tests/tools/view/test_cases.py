@@ -84,6 +84,7 @@ def longest(topology: dict[str, Any], topic: dict[str, Any], failed: Sequence[st
 
 @pytest.mark.parametrize("is_sampled", [False, True], ids=["all-failures", "some-failures"])
 @pytest.mark.parametrize("is_bridged", [False, True], ids=["routed", "bridged"])
+@pytest.mark.sample(2)
 def test_cells_agree_with_shortest_paths(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, is_bridged: bool, is_sampled: bool
 ) -> None:

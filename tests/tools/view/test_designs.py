@@ -363,6 +363,7 @@ def test_nothing_overlaps_and_the_page_has_the_marks_of_the_image(browser, tmp_p
 
 
 @pytest.mark.parametrize("product", PRODUCTS)
+@pytest.mark.sample(1)
 def test_the_marks_of_random_designs_agree_with_the_reference(product):
     seen = Counter()
     for seed in seeds(6, first=26):
@@ -393,6 +394,7 @@ def test_the_page_follows_a_mirror_that_has_no_subscriber_yet(browser, tmp_path)
 
 
 @pytest.mark.parametrize(("latency", "colour"), [(5, "2: 1--2 failed"), (25, "3: 1--3 failed")])
+@pytest.mark.sample(1)
 def test_the_worst_failure_of_the_triangle_has_its_longest_route(browser, tmp_path, latency, colour):
     """Each detour has two hops, so the latency decides. Only the detour around 1--3 takes the link 1--2."""
     open_example(browser, tmp_path, "topologies/triangle/topology.yaml", ("latency_ms: 5,", f"latency_ms: {latency},"))

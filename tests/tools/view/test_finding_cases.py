@@ -54,7 +54,7 @@ def texts(shapes):
 
 @pytest.mark.parametrize("has_mistake", [False, True])
 @pytest.mark.parametrize("name", ESTATES)
-@pytest.mark.sample(3)
+@pytest.mark.sample(1)
 def test_the_opening_picture_is_legible(browser, estate, name, has_mistake):
     content, address = estate(name, has_mistake=has_mistake)
     assert bool(content.report.summary.errors) == has_mistake

@@ -106,6 +106,7 @@ def test_a_bridge_and_its_standby_end_at_different_boxes(tmp_path: Path) -> None
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ESTATES)
+@pytest.mark.sample(1)
 def test_a_case_keeps_the_boxes_that_stay_and_no_link_has_a_corner(tmp_path: Path, name: str) -> None:
     (picture,) = gather([write_estate(tmp_path, name, has_mistake=True)], Options(engine="graph")).pictures
     opening = centres(picture)
@@ -144,6 +145,7 @@ def test_a_scenario_in_the_page_keeps_the_boxes_that_stay(browser: Browser, tmp_
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ESTATES)
+@pytest.mark.sample(1)
 def test_the_legend_agrees_with_the_picture(browser: Browser, tmp_path: Path, name: str) -> None:
     content = gather([write_estate(tmp_path, name, has_mistake=True)], Options(engine="graph"))
     outputs = [

@@ -66,6 +66,7 @@ def rendered_designs(product, source):
 
 @pytest.mark.parametrize("source", ["plain", "varied"])
 @pytest.mark.parametrize("product", ["kafka", "rabbitmq", "nats"])
+@pytest.mark.sample(2)
 def test_a_random_design_has_the_stores_of_its_files(product, source):
     seen = 0
     for seed, picture, design, files in islice(rendered_designs(product, source), 4 * SCALE):

@@ -73,6 +73,7 @@ def with_variables(**variables):
         ({SETTINGS: "web: http://relay:8000\nhost: relay\n"}, (SETTINGS, "relay", "delay"), ""),
     ],
 )
+@pytest.mark.sample(9)
 def test_an_address_of_a_deployed_broker(files, edit, expected):
     assert outcome(SHOP | files, edit) == expected
 

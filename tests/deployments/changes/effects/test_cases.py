@@ -12,6 +12,7 @@ CASES = sorted((Path(__file__).parent / "cases").iterdir())
 
 @pytest.mark.slow
 @pytest.mark.parametrize("case", CASES, ids=lambda case: case.name)
+@pytest.mark.sample(6)
 def test_case(case, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     expected, before = json.loads((case / "EXPECT").read_text()), files_in(case / "before")

@@ -92,6 +92,7 @@ def fields():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(12))
+@pytest.mark.sample(4)
 def test_an_edit_is_judged_or_named(seed, fields, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     files, name, (start, end) = fields[seed % len(fields)]

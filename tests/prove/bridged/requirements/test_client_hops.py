@@ -97,6 +97,7 @@ def test_some_random_requirements_agree_with_the_oracle(check: Check) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("engine", "count"), [("graph", 150), ("smt", 25)])
+@pytest.mark.sample(1)
 def test_many_random_requirements_agree_with_the_oracle(check: Check, engine: str, count: int) -> None:
     states = compare(check, seeds(count, first=25), engine)
     assert states[State.HOLDS] > count / 10 < states[State.FAILS]

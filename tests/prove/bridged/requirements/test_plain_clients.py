@@ -69,6 +69,7 @@ def errors():
 
 
 @pytest.mark.parametrize("journey", EDITS)
+@pytest.mark.sample(1)
 def test_a_draft_is_proved_and_catches_edits(journey):
     shutil.copytree(JOURNEYS / journey, ".", dirs_exist_ok=True, ignore=shutil.ignore_patterns("topology.yaml"))
     assert run("init", "--no-schema")[0] == 0

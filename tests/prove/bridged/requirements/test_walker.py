@@ -70,6 +70,7 @@ def test_the_report_agrees_with_the_walker(seed: int, engine: str | None, tmp_pa
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", [640, 992, 1237, 1344])
+@pytest.mark.sample(2)
 def test_a_loop_that_remaps_its_topic_leaves_nothing_undecided(seed: int, tmp_path: Path) -> None:
     assert not disagreements(*generated(seed), tmp_path, None)
 

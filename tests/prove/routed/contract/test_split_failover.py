@@ -87,6 +87,7 @@ def written(folder: Path, text: str) -> str:
 @pytest.mark.slow
 @pytest.mark.parametrize("engine", ["graph", "smt", "nusmv"])
 @pytest.mark.parametrize("seed", seeds(2))
+@pytest.mark.sample(2)
 def test_each_engine_agrees_with_networkx(seed: int, engine: str, tmp_path: Path) -> None:
     if engine == "nusmv":
         nusmv()

@@ -47,6 +47,7 @@ def injected_lines(text: str) -> list[str]:
 
 @pytest.mark.parametrize("options", [[], ["--jobs", "2"]], ids=" ".join)
 @pytest.mark.slow
+@pytest.mark.sample(1)
 def test_latin_1_recovery_table_is_an_input_error(options: list[str], tmp_path: Path) -> None:
     for name in ("latin-1.mom.yaml", "latin-1.parquet"):
         shutil.copy(FOLDER / name, tmp_path)
@@ -77,6 +78,7 @@ def test_latin_1_recovery_table_is_an_input_error(options: list[str], tmp_path: 
         (["--version"], ">/dev/full", 2, "the version cannot be written"),
     ],
 )
+@pytest.mark.sample(2)
 def test_closed_or_full_streams_do_not_crash(arguments: list[str], after: str, code: int, said: str) -> None:
     ran = momlint(*arguments, after=after)
     assert ran.returncode == code

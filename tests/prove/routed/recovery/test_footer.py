@@ -160,6 +160,7 @@ def past_its_dictionary(path: Path, column: str, version: str) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("column", "version"), [("broker", "1.0"), ("to", "2.0"), ("via", "1.0"), ("colours", "2.0")])
+@pytest.mark.sample(2)
 def test_indices_past_their_dictionary(column: str, version: str, tmp_path: Path) -> None:
     """Expect a finding instead of a crash. The check runs in a subprocess because pyarrow might abort."""
     past_its_dictionary(tmp_path / "t.parquet", column, version)

@@ -229,6 +229,7 @@ def test_a_long_plan_suggests_a_file_of_its_own(capsys: pytest.CaptureFixture[st
         ('"*", via: standby, colours: [hub-down, hq--hub]', '"*", via: hub, colours: [hub-down, hq--hub]'),
     ],
 )
+@pytest.mark.sample(1)
 def test_fix_overrides_a_pattern_with_exact_routes(old: str, new: str) -> None:
     text = planned_stores(12)
     assert old in text

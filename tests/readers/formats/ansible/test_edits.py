@@ -87,6 +87,7 @@ def random_edit(rng, path):
 
 
 @pytest.mark.slow
+@pytest.mark.release
 def test_edits_agree_with_ansible():
     rng, tasks = random.Random(0), []
     paths = [Path.cwd() / f"mosquitto-{number}.conf" for number in range(2)]

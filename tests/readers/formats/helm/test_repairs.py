@@ -32,6 +32,7 @@ REPAIRED = {
 
 @with_helm
 @pytest.mark.parametrize("name", REPAIRED)
+@pytest.mark.sample(3)
 def test_a_repaired_chart_keeps_its_errors(name):
     assert faults(checked(REPAIRED[name])) == ERROR
 
@@ -48,6 +49,7 @@ def test_a_repaired_chart_keeps_its_errors(name):
     ],
     ids=["printed elsewhere", "computed", "compared", "default", "helper"],
 )
+@pytest.mark.sample(2)
 def test_an_unknown_value_gives_no_fault(files):
     assert faults(checked(files)) == []
 

@@ -199,6 +199,7 @@ def test_defaults_are_a_release_unless_they_are_placeholders():
         },
     ],
 )
+@pytest.mark.sample(3)
 def test_values_that_were_not_applied_are_a_gap(files):
     edge = {"edge.yaml": dump(helm_release("edge", values=values("hub")))}
     assert_decides(CHART | edge, files, render=True)

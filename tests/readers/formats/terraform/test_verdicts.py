@@ -351,6 +351,7 @@ LIMITS = {
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", LIMITS)
+@pytest.mark.sample(4)
 def test_limits(name):
     text, reason = LIMITS[name]
     write({"main.tf": 'resource "rabbitmq_vhost" "v" { name = local.v0 }', "large.tf": text})

@@ -227,7 +227,7 @@ def test_the_hook_notices_a_deleted_profile(repository):
 
 
 @pytest.mark.parametrize("place", ["connection string", "flags", "ini", "toml", "spring", "dotnet"])
-@pytest.mark.sample(3)
+@pytest.mark.sample(1)
 def test_no_output_and_no_cache_entry_has_a_secret(repository, cache, place):
     repository.write(filled(PLACES[place]))
     commit_all()

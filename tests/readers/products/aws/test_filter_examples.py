@@ -188,6 +188,7 @@ def filled(value: Any, text: str) -> Any:
 @pytest.mark.parametrize("seed", seeds(1))
 @pytest.mark.parametrize("event", [False, True])
 @pytest.mark.parametrize("symbols", [False, True])
+@pytest.mark.sample(2)
 def test_z3_agrees_with_the_matcher(seed: int, event: bool, symbols: bool) -> None:
     """Each example matches, and no random message refutes a proof, whatever text replaces the symbol."""
     rng = random.Random(seed)

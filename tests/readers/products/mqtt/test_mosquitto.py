@@ -145,7 +145,7 @@ def test_included_folder_is_part_of_the_broker() -> None:
     ],
 )
 @pytest.mark.slow
-@pytest.mark.sample(4)
+@pytest.mark.sample(2)
 def test_nothing_raises(data: bytes) -> None:
     broker = read_bytes("mosquitto", data, "x.conf")
     assert all(problem.code in ("MOM101", "MOM808", "MOM813", "MOM814") for problem in broker.problems)

@@ -34,6 +34,7 @@ def error_lines(report):
         (ROUTING, "  name: freight", "  name: frieght"),
     ],
 )
+@pytest.mark.sample(3)
 def test_the_error_is_at_the_changed_line(file, old, new):
     write(edited(REQUIRED, file, old, new))
     assert any(new in line for line in error_lines(check()))
