@@ -22,13 +22,14 @@ from momlint.findings.masking import mask
 from momlint.findings.wording import released, rewritten, table
 
 PACKAGE = Path(momlint.__file__).parent
-#: The packages that create no findings.
+#: The packages that create no findings, apart from the simulation.
 FRONT_ENDS = ("cli", "tools", "report")
 
 
 @cache
 def nodes() -> list[tuple[str, ast.AST]]:
     files = [file for file in PACKAGE.rglob("*.py") if file.relative_to(PACKAGE).parts[0] not in FRONT_ENDS]
+    files += PACKAGE.glob("tools/simulation/*.py")
     kinds = (ast.FunctionDef, ast.ClassDef, ast.Assign, ast.Call)
     trees = {str(file): ast.parse(file.read_bytes()) for file in files}
     return [(file, node) for file, tree in trees.items() for node in ast.walk(tree) if isinstance(node, kinds)]

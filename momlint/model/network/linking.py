@@ -28,6 +28,7 @@ from momlint.model.network.clusters import clusters_of
 from momlint.model.network.link_ends import EndNames
 from momlint.model.network.locations import TOP, At
 from momlint.model.network.model import Destination, End, Filter, Node, NodeId, Route
+from momlint.model.network.mqtt_bridges import adapt_bridges, with_bridges
 from momlint.model.network.network import Network
 from momlint.model.network.peers import (
     Attachment,
@@ -35,7 +36,6 @@ from momlint.model.network.peers import (
     Linked,
     ManifestQueue,
     ManifestSettings,
-    MqttBridge,
     PeerKey,
     Peers,
     Resolution,
@@ -399,76 +399,6 @@ def _route(transfer: Transfer, source: Attachment, target: Attachment) -> Route:
 def _attached(end: End, attachment: Attachment) -> End:
     node = attachment.destination.node
     return end._replace(broker=node.broker, key=node.key) if node.broker else end
-
-
-def adapt_bridges(peers: Peers) -> Peers:
-    """Return `peers` with the adapted bridges, both in their brokers and in `Peers.mqtt_bridges`.
-
-    A broker of another protocol keeps the levels of an MQTT topic as the words of its own topic, and may put a prefix
-    in front. For example, RabbitMQ publishes ``a/b`` with the routing key ``a.b`` to the exchange ``amq.topic``.
-    """
-    bridges: list[MqttBridge] = []
-    brokers = {**peers.brokers}
-    is_mixed = len({broker.family.name for broker in brokers.values()}) > 1
-    for owner in peers.brokers.values():
-        if not is_mixed or owner.family.protocol != "mqtt":
-            continue
-        for route in owner.routes:
-            target = peers.target(owner, route.remote.addresses[0]) if route.remote.addresses else None
-            if target is not None and target.family is not owner.family:
-                bridges.append(_adapted(owner, route, target, peers))
-                brokers[owner.id] = brokers[owner.id].with_problems(*_gaps(bridges[-1], peers.name_of(target)))
-    return with_bridges(replace(peers, brokers=brokers, mqtt_bridges=tuple(bridges)), bridges)
-
-
-def with_bridges(peers: Peers, bridges: Sequence[MqttBridge]) -> Peers:
-    """Give the owners of `bridges` these routes and their gaps, and update `Peers.mqtt_bridges` from its owners."""
-    brokers = {**peers.brokers}
-    for bridge in bridges:
-        owner = brokers[bridge.owner.id]
-        routes = tuple(bridge.route if route.id == bridge.route.id else route for route in owner.routes)
-        brokers[owner.id] = replace(owner, routes=routes).with_problems(*bridge.gaps)
-    # The owner's family may have changed, split or removed a route.
-    ends = {(bridge.owner.id, bridge.route.remote.addresses): bridge for bridge in peers.mqtt_bridges}
-    current = tuple(
-        MqttBridge(brokers[id_], route, known.target, known.prefix)
-        for id_ in dict.fromkeys(id_ for id_, _ in ends)
-        for route in brokers[id_].routes
-        if (known := ends.get((id_, route.remote.addresses)))
-    )
-    return replace(peers, brokers=brokers, mqtt_bridges=current)
-
-
-def _adapted(owner: Broker, route: Route, target: Broker, peers: Peers) -> MqttBridge:
-    """Adapt a route. Hop counts and visited lists do not survive the change of protocol, and the target echoes."""
-    keys = [node.key for node in target.nodes]
-    separator = SYNTAXES[peers.syntax].separator
-    prefix = peers.prefix(target).removesuffix(separator).replace(separator, ".") or target.family.mqtt_prefix
-    route = route._replace(remote=route.remote._replace(key="" if "" in keys else keys[0]), forgets=True, syntax="mqtt")
-    if route.outward:
-        added = f"{prefix}.".replace(".", "/") if target.family.mqtt_prefix else ""
-        route = route._replace(echoes=True, filters=tuple(entry.prefixed(added) for entry in route.filters))
-    return MqttBridge(owner, route, target, prefix)
-
-
-def _gaps(bridge: MqttBridge, name: str) -> Iterator[Gap]:
-    owner, route, nodes = bridge.owner, bridge.route, bridge.target.nodes
-    if len(nodes) > 1 and route.remote.key:
-        at = route.remote.addresses[0].at
-        yield gap(
-            at.span,
-            phrase("virtual-host-assumed", name=name, count=len(nodes), key=nodes[0].key),
-            "if the bridge uses a different virtual host or account, check it in a separate topology file",
-            file=owner.file_of(at),
-        )
-    for entry in route.filters:
-        if "." in entry.pattern + entry.strip + entry.add + entry.to:
-            yield gap(
-                entry.at.span,
-                phrase("dot-as-separator", name=name, filter=entry.pattern),
-                "avoid dots in topics that cross from MQTT to another protocol",
-                file=owner.file_of(entry.at),
-            )
 
 
 def declared_queues(network: Network) -> Iterator[tuple[str, str]]:
