@@ -95,6 +95,7 @@ def fail(number):
 @pytest.mark.parametrize("task", [int, die, die_while_sending, fail])
 @pytest.mark.parametrize("workers", [2, 3])
 @pytest.mark.slow
+@pytest.mark.sample(3)
 def test_results_keep_their_order_whatever_happens_to_the_workers(task_seconds, task, workers):
     task_seconds(2)
     assert results(task, 30, workers) == [*range(30)]

@@ -75,6 +75,7 @@ def new_faults(text: str) -> list[momlint.Finding]:
 @pytest.mark.every_case
 @pytest.mark.parametrize("further", FURTHER)
 @pytest.mark.parametrize("rule", FAULTY)
+@pytest.mark.sample(5)
 def test_a_further_fault_is_reported(rule: str, further: str) -> None:
     record(with_entries(rule, [AUDIT]))
     assert {finding.code for finding in new_faults(with_entries(rule, FURTHER[further]))} == {rule.split()[1]}

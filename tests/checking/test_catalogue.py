@@ -109,7 +109,7 @@ def ignore_entry(code, files, findings):
 
 @pytest.mark.parametrize(("code", "files"), [*inputs()])
 @pytest.mark.slow
-@pytest.mark.sample(5)
+@pytest.mark.sample(2)
 def test_hiding_a_finding_changes_no_state(code, files, tmp_path, monkeypatch):
     write(files)
     shown = report_of(code, files)

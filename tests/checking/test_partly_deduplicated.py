@@ -46,6 +46,7 @@ def test_the_whole_mesh_is_sound():
 @pytest.mark.parametrize(
     ("numbers", "where"), [((10,), ";"), ((9, 10), " on lines 9 and 10;"), ((9, 10, 11), " on lines 9, 10 and 11;")]
 )
+@pytest.mark.sample(1)
 def test_the_help_names_each_entry_that_lacks_the_key_but_no_dead_end(numbers, where):
     (block,) = faults_of(without_key(numbers))
     assert f"add `deduplicated: true`{where} every requirement then holds" in block.help

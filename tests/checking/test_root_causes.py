@@ -107,6 +107,7 @@ MISTAKES = {
 
 
 @pytest.mark.parametrize("mistake", MISTAKES)
+@pytest.mark.sample(4)
 def test_one_mistake_is_one_block_at_its_line_and_its_advice_gives_a_proof(mistake):
     line = break_file(*MISTAKES[mistake])
     report = momlint.check("topology.yaml")

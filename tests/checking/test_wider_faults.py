@@ -219,7 +219,7 @@ def record(files):
 
 
 @pytest.mark.parametrize("name", CASES)
-@pytest.mark.sample(8)
+@pytest.mark.sample(3)
 def test_a_baseline_hides_only_what_it_recorded(name):
     text, code, wider, reason, narrower = CASES[name]
     text = text.replace("@", "")
@@ -233,7 +233,7 @@ def test_a_baseline_hides_only_what_it_recorded(name):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", CASES)
-@pytest.mark.sample(6)
+@pytest.mark.sample(2)
 def test_a_comment_of_the_base_hides_only_what_it_hid_there(name):
     text, code, wider, reason, narrower = CASES[name]
     comment = f"  # momlint: ignore[{code}]"

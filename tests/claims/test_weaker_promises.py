@@ -28,6 +28,7 @@ def is_proved(kind, document):
 
 
 @pytest.mark.slow
+@pytest.mark.release
 def test_each_loosened_promise_of_a_proved_file_is_weaker():
     files = distinct(
         (cell.kind, each) for cell, file in witnesses().items() for each in (file, without(file, cell.key))

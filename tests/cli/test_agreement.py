@@ -45,6 +45,7 @@ def selections(environment: Environment, scenario: str) -> list[str]:
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(1))
 @pytest.mark.parametrize("aspect", ["", "never", "durable", "exempt"])
+@pytest.mark.sample(2)
 def test_the_five_commands_agree(
     aspect: str, seed: int, run: Run, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

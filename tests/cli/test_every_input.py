@@ -122,7 +122,7 @@ def test_the_table_lists_every_command() -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", INPUTS)
-@pytest.mark.sample(4)
+@pytest.mark.sample(2)
 def test_every_command(run: Run, folder: Path, monkeypatch: pytest.MonkeyPatch, name: str) -> None:
     category, files, path, product, message = INPUTS[name]
     (folder / "in").mkdir()

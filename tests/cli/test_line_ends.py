@@ -27,7 +27,7 @@ def reports(folder: Path, monkeypatch: pytest.MonkeyPatch, *, protocol: bool) ->
 
 @pytest.mark.parametrize("rule", FOLDERS, ids=lambda path: path.name)
 @pytest.mark.slow
-@pytest.mark.sample(17)
+@pytest.mark.sample(6)
 def test_the_same_findings(rule: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     unix, windows = tmp_path / "unix", tmp_path / "windows"
     shutil.copytree(rule, unix)

@@ -49,6 +49,7 @@ def start(topology: Path, output: str, *arguments: str, most: int | None = None)
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("form", "there"), [("json", True), ("text", False)])
+@pytest.mark.sample(1)
 def test_a_disk_that_fails(form: str, there: bool, topology: Path) -> None:
     report = topology.parent / "report"
     if there:

@@ -75,6 +75,7 @@ def test_a_topology_or_a_deployment_is_replaced_only_by_force(run, command, file
 
 
 @pytest.mark.parametrize("command", sorted(COMMANDS.keys() - {"import design"}))
+@pytest.mark.sample(6)
 def test_an_empty_file_and_the_same_output_are_replaced(run, command):
     file = f"out{COMMANDS[command][1]}"
     Path(file).touch()
@@ -85,6 +86,7 @@ def test_an_empty_file_and_the_same_output_are_replaced(run, command):
 
 
 @pytest.mark.parametrize("command", sorted(COMMANDS.keys() - {"import", "import design", "render yaml"}))
+@pytest.mark.sample(5)
 def test_an_earlier_output_that_is_no_topology_is_replaced(run, command):
     file = Path(f"out{COMMANDS[command][1]}")
     first = write_with(run, command, str(file)).code

@@ -58,6 +58,7 @@ def redirected(arguments):
 
 
 @pytest.mark.parametrize("command", COMMANDS)
+@pytest.mark.sample(10)
 def test_a_text_stream_gets_the_same_output(run, command):
     Path("sound.yaml").write_text(SOUND, encoding="utf-8")
     Path("cut.yaml").write_text(SOUND.replace(", [bern, győr]]", "]"), encoding="utf-8")

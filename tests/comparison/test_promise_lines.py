@@ -160,7 +160,7 @@ def marked_lines():
     ],
     ids=lambda value: "" if isinstance(value, dict) else value.strip()[:24],
 )
-@pytest.mark.sample(6)
+@pytest.mark.sample(2)
 def test_the_note_is_at_the_edit(files, file, old, new, line):
     start(files)
     edit(file, old, new)

@@ -85,7 +85,7 @@ def edit(file, old, new):
         ("shops.csv", "2,big,20\n3,small,30", "4,big,9\n3,small,25\n2,big,20", None),
     ],
 )
-@pytest.mark.sample(5)
+@pytest.mark.sample(2)
 def test_an_edit_names_its_weaker_promise(links, file, old, new, expected):
     start(links)
     edit(file, old, new)

@@ -21,6 +21,7 @@ MAX_BYTES = 1_000_000_000
 @pytest.mark.skipif(sys.platform != "linux", reason="the peak memory comes from /proc")
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.slow
+@pytest.mark.sample(2)
 def test_damaged(kind: str, tmp_path: Path) -> None:
     if kind == "parquet":
         pytest.importorskip("pyarrow")

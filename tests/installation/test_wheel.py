@@ -45,6 +45,7 @@ def test_the_wheel_holds_all_data_files(wheel: Path) -> None:
     assert not [name for name in packed if name.startswith(("tests/", "bench/", "rules/", "templates/"))]
 
 
+@pytest.mark.release
 def test_parquet_is_an_extra(momlint: Path, tmp_path: Path) -> None:
     """The base installation omits the large pyarrow package and explains how to add it."""
     installed = done(momlint.with_name("python"), "-m", "pip", "list", "--format", "freeze", cwd=tmp_path)

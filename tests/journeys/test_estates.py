@@ -107,6 +107,7 @@ def check(folder: Path, text: str) -> tuple[int, str]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("estate", ESTATES.values(), ids=ESTATES)
+@pytest.mark.sample(2)
 def test_an_estate_is_proved_and_its_mistake_is_one_finding(estate: Estate, tmp_path: Path) -> None:
     code, output = check(tmp_path, estate.text)
     assert code == 0

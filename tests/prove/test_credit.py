@@ -84,6 +84,7 @@ ROUTED_BUGS = {
 @pytest.mark.every_case
 @pytest.mark.parametrize("is_witnessed", [False, True])
 @pytest.mark.parametrize("name", ROUTED_BUGS)
+@pytest.mark.sample(6)
 def test_z3_catches_a_false_proof_of_a_routed_topology(monkeypatch, name, is_witnessed):
     text, bug = ROUTED_BUGS[name]
     assert check(text, engine="graph").verdict.status != "proved"

@@ -81,6 +81,7 @@ def test_an_empty_scenario_gets_one_finding_that_names_the_cut(routing):
 
 
 @pytest.mark.parametrize("seed", seeds(4))
+@pytest.mark.sample(3)
 def test_the_cuts_agree_with_networkx(routing, seed):
     rng = Random(seed)
     brokers = [f"b{number}" for number in range(7)]

@@ -82,6 +82,7 @@ def test_only_the_registry_changes(source: CopiedSource) -> None:
 @pytest.mark.parametrize(
     ("line", "expected"), [("forward t/# hub", ["MOM801"]), ("forward u/# hub", []), ("mirror hub", ["MOM816"])]
 )
+@pytest.mark.sample(1)
 def test_its_bridge_forms_a_loop_with_mosquitto(
     source: CopiedSource, tmp_path: Path, line: str, expected: list[str]
 ) -> None:

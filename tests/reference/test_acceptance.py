@@ -11,7 +11,7 @@ pytestmark = pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(2))
 @pytest.mark.parametrize("way", WAYS)
 @pytest.mark.parametrize("kind", KINDS)
-@pytest.mark.sample(8)
+@pytest.mark.sample(3)
 def test_accepting_one_finding_hides_no_other_fault(kind, way, seed):
     assert alone(KINDS[kind], seed, way)[1] == []
 

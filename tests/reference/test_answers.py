@@ -50,7 +50,7 @@ _SEEDS = [(seed, False) for seed in seeds(30)] + [(seed, True) for seed in seeds
 
 
 @pytest.mark.parametrize(("seed", "has_levels"), _SEEDS)
-@pytest.mark.sample(10)
+@pytest.mark.sample(4)
 def test_check_agrees_with_the_routed_answers(seed, has_levels):
     document = routed_series.topology_of(seed)
     if has_levels:

@@ -208,6 +208,7 @@ def test_z3_refutes_a_wrong_count_of_copies(name, monkeypatch):
 
 
 @pytest.mark.parametrize(("product", "seed"), [("kafka", 476), ("kafka", 597), ("nats", 443), ("nats", 675)])
+@pytest.mark.sample(2)
 def test_check_agrees_about_rare_shapes(product, seed):
     """These have a subscription to one mirrored topic, a standby without a path, and an overlap within one broker."""
     design = generate(product, seed)

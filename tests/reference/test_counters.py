@@ -91,6 +91,7 @@ def test_each_reduction_has_a_test():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("series", SAMPLES)
+@pytest.mark.sample(3)
 def test_a_series_applies_each_of_its_reductions(series):
     unused = counters_by_test()[series]
     with counted_reductions() as counts:

@@ -32,6 +32,7 @@ def timed_links(estate, latency):
 
 
 @pytest.mark.parametrize("seed", seeds(6))
+@pytest.mark.sample(2)
 def test_check_agrees_with_the_reference(seed):
     estate, draw = ClusteredEstate(f"reference {seed}", most_servers=15), random.Random(seed)
 

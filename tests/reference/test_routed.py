@@ -31,7 +31,7 @@ def test_check_agrees_with_the_reference_and_the_laws(seed):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(16, first=19))
-@pytest.mark.sample(4)
+@pytest.mark.sample(2)
 def test_service_levels_agree_with_the_reference_and_the_laws(seed):
     assert compare(seed, has_levels=True).wrong == []
     assert broken_laws(seed, (alone, LAWS[seed % len(LAWS)]), has_levels=True).wrong == []
@@ -54,6 +54,7 @@ def test_nusmv_agrees_with_the_reference(seed):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(10))
+@pytest.mark.sample(4)
 def test_a_proved_file_gets_a_certificate_that_verifies(seed):
     assert routed_certificates.compare(seed).wrong == []
 

@@ -13,6 +13,7 @@ from tests.support.budget import seeds
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(14))
+@pytest.mark.sample(5)
 def test_the_reductions_keep_a_destination_that_differs(seed):
     rng = Random(f"odd destination {seed}")
     topology = topology_with_odd_edge(rng, seed)

@@ -33,7 +33,7 @@ def test_each_schema_is_valid(name: str) -> None:
 
 @pytest.mark.parametrize("code", sorted({path.parent.name for path in EXAMPLES}))
 @pytest.mark.slow
-@pytest.mark.sample(28)
+@pytest.mark.sample(10)
 def test_reports_of_every_rule_fit(code: str) -> None:
     for path in (path for path in EXAMPLES if path.parent.name == code):
         report = lint_files([str(path)], Options(engine="graph"))

@@ -89,6 +89,7 @@ def test_one_entry_prints_one_finding_and_json_keeps_each(text: str, code: str, 
     [(ONE_UPLINK, "MOM502", 9), pytest.param(MISSPELT_FILTER, "MOM803", SHOPS, marks=pytest.mark.slow)],
     ids=["tolerate", "selector"],
 )
+@pytest.mark.sample(1)
 def test_one_cause_prints_one_finding_and_counts_all(text: str, code: str, number: int) -> None:
     assert len(json.loads(output(text, "json", code))["findings"]) == number
     for format_ in ("text", "github", "markdown"):

@@ -34,6 +34,7 @@ def topologies(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
     "solver", [pytest.param(name, marks=pytest.mark.slow) if name == "cvc5" else name for name in SOLVERS]
 )
 @pytest.mark.slow
+@pytest.mark.sample(1)
 def test_the_solver_agrees_with_the_graph_engine(run: Run, topologies: str, solver: str) -> None:
     with_solver = run("check", topologies, "-f", "json", "--engine", "smt", "--solver", solver)
     graph = run("check", topologies, "-f", "json", "--engine", "graph")

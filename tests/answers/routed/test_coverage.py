@@ -19,6 +19,7 @@ from tests.support.paths import CHECKOUT
 
 @pytest.mark.slow
 @pytest.mark.parametrize("mode", MODES)
+@pytest.mark.sample(2)
 def test_coverage_matches_why_for_all_pairs(run: Run, tmp_path: Path, mode: Mode) -> None:
     rng = random.Random(f"coverage {mode}")
     schema = json.loads(run("schema", "--of", "report").out)

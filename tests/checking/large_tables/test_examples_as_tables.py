@@ -46,7 +46,7 @@ def bridged_files():
 
 
 @pytest.mark.parametrize("document", bridged_files())
-@pytest.mark.sample(29)
+@pytest.mark.sample(10)
 def test_classes_agree_with_the_ordinary_check_or_say_why_not(document):
     write_as_tables(document)
     report = check_file(units_per_slice=1, engine="graph")

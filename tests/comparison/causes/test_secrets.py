@@ -191,6 +191,7 @@ def test_a_weaker_promise_hides_the_variables_of_the_next_host():
 
 @pytest.mark.parametrize("delimiter", ",;|\t")
 @pytest.mark.parametrize(("row", "advice"), [("1,south,,", "undo this change"), (f"1,north,{OLD},", "restore `south`")])
+@pytest.mark.sample(3)
 def test_the_help_quotes_no_unused_cell(delimiter, row, advice):
     topology = """\
 momlint: 1

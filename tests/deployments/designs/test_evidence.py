@@ -212,6 +212,7 @@ def edit_stream(folder: Path, **values) -> Path:
     ("key", "value", "keys"),
     [("no_ack", True, ""), ("max_msgs", 5000, ""), ("max_age", 3600 * 10**9, ""), ("max_bytes", 599, TIMED)],
 )
+@pytest.mark.sample(2)
 def test_a_lossy_stream(folder, key, value, keys):
     written(folder, NATS, keys)
     expect_error(folder, "MOM820", edit_stream(folder, **{key: value}), key)

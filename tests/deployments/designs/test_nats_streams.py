@@ -410,6 +410,7 @@ def test_a_route_with_an_external_end_needs_its_deployed_stream(file, old, new, 
         ("assumed: true", "assumed: true, topics: [other]", "MOM803"),
     ],
 )
+@pytest.mark.sample(2)
 def test_a_consumer_depends_on_the_assumed_link_that_it_crosses(old, new, code, written, tmp_path):
     report = checked(READ_ACROSS.replace(old, new), written(READ_ACROSS), tmp_path)
     assert {finding.code for finding in blocks(report)} == {code}

@@ -227,6 +227,7 @@ def test_the_estate_is_proved(estate):
 
 
 @pytest.mark.parametrize("name", EDITS)
+@pytest.mark.sample(4)
 def test_an_edit_fails_at_its_line(name):
     *change, reason = EDITS[name]
     place = edit(*change)

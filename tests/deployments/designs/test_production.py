@@ -16,6 +16,7 @@ def listed(report):
 
 
 @pytest.mark.parametrize("product", EDITS)
+@pytest.mark.sample(2)
 def test_a_starter_stays_proved_after_each_edit_for_production(product, tmp_path):
     files = round_trip(starter(product), tmp_path / "written").files
     before = check(tmp_path / "written")

@@ -41,6 +41,7 @@ def test_each_difference_fails_and_most_have_one_finding(kind, tmp_path):
 
 
 @pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.sample(2)
 def test_no_equivalent_rewrite_has_a_finding(kind, tmp_path):
     for seed in seeds(3):
         random = Random(f"{kind} {seed}")

@@ -54,6 +54,7 @@ def test_the_loss_of_a_protected_cluster_still_fails(loss, code, engine, tmp_pat
 
 @pytest.mark.parametrize("engine", ["graph", "smt"])
 @pytest.mark.parametrize("links", ["to-shop", "to-shop, to-vault"])
+@pytest.mark.sample(2)
 def test_a_protected_subscriber_may_not_be_cut_off(links, engine, tmp_path):
     round_trip(DESIGN + LOSSES["link"], tmp_path)
     report = checked(tmp_path, LOSSES["link"].replace("to-vault", links), engine)

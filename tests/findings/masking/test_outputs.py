@@ -95,7 +95,7 @@ def test_no_command_shows_the_password(run: Run, product: str) -> None:
 @pytest.mark.parametrize(
     "character", [" ", '"', "'", "\\", "@", "/", "#", ":", ": ", "<", "&", "{", "}", ",", "?", "`", "$", "=", ";", ")"]
 )
-@pytest.mark.sample(14)
+@pytest.mark.sample(5)
 def test_a_password_that_breaks_the_syntax_is_masked(run: Run, product: str, character: str) -> None:
     files = write(deployment(product, character.join(HALVES)))
     assert json.loads(run("check", *files, "--format", "json"))["summary"]["files"]

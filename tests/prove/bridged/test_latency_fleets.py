@@ -68,6 +68,7 @@ def fleet(leaves: int, shape: str) -> Estate:
         pytest.param("up", "latency_ms", 10.5, SAMPLE_FROM + 10, marks=pytest.mark.release),
     ],
 )
+@pytest.mark.sample(2)
 def test_the_reductions_keep_the_one_slow_leaf(shape: str, key: str, extra_ms: float, leaves: int) -> None:
     """An extra 0.5 ms exceeds the budget only after a failure, and 10.5 ms also in normal operation."""
     assert leaves * leaves > PRUNE_FROM

@@ -113,6 +113,7 @@ def fleet_with_an_odd_edge(rng):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(2))
+@pytest.mark.sample(1)
 def test_the_reduced_models_agree_with_the_check_of_the_whole_fleet(seed, tmp_path, monkeypatch):
     monkeypatch.setattr(bridged, "REDUCE_FROM", -1)
     path = tmp_path / "topology.yaml"

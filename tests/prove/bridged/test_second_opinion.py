@@ -135,6 +135,7 @@ def test_a_leaf_that_shares_its_site_has_no_twin(monkeypatch):
 
 
 @pytest.mark.parametrize("name", CAUGHT)
+@pytest.mark.sample(3)
 def test_z3_catches_a_false_proof(monkeypatch, name):
     text, is_reduced, bug = CAUGHT[name]
     if is_reduced:

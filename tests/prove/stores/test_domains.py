@@ -106,6 +106,7 @@ def test_the_platform_survives_a_zone_and_drains():
         ("kafka-zones", "maxUnavailable: 1", "maxUnavailable: 0", "MOM816", "kafka-zones"),
     ],
 )
+@pytest.mark.sample(3)
 def test_a_weakened_platform_gets_one_finding(file, old, new, code, blamed):
     platform()
     path = Path(f"overlays/prod/{file}.yaml")

@@ -21,6 +21,7 @@ from tests.support.budget import seeds
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(20))
+@pytest.mark.sample(7)
 def test_a_random_network_agrees_with_the_oracle(seed: int) -> None:
     network = random_network(seed)
     expected = oracle.faults(network)

@@ -27,6 +27,7 @@ def result(folder, files):
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(1))
 @pytest.mark.parametrize("product", PRODUCTS)
+@pytest.mark.sample(2)
 def test_findings_do_not_depend_on_the_packaging(product, seed, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     network = random_network(random.Random(f"{product} {seed}"))

@@ -57,6 +57,7 @@ def test_a_copied_environment_repeats_every_finding(kind, seed):
 @seeded
 @every_product
 @pytest.mark.slow
+@pytest.mark.sample(4)
 def test_an_unrelated_deployment_changes_no_finding(kind, seed):
     random = Random(f"unrelated {kind} {seed}")
     write(environment(kind, random), "prod")

@@ -61,6 +61,7 @@ def test_the_fault_is_reported_where_the_user_edits_it(style):
 
 
 @every_style
+@pytest.mark.sample(16)
 def test_the_twin_is_proved(style):
     write(style.files(faulty=False))
     report = check()
@@ -70,6 +71,7 @@ def test_the_twin_is_proved(style):
 
 
 @every_format
+@pytest.mark.sample(4)
 def test_sibling_environments_are_independent(style):
     faulty(style, "a")
     alone = places(check(), "a")

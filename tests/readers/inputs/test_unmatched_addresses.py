@@ -182,6 +182,7 @@ def test_a_container_without_a_published_port_has_only_its_own_ip_address(host, 
 
 @pytest.mark.parametrize("layout", ["site{}.conf", "site{}/mosquitto.conf"])
 @pytest.mark.parametrize("size", [2, 3, 6])
+@pytest.mark.sample(2)
 def test_brokers_may_dial_each_other_by_private_addresses(layout, size):
     write({layout.format(number): mosquitto(f"10.0.0.{number + 1}:1883") for number in range(size)})
     report = check()

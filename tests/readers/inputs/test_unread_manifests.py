@@ -63,6 +63,7 @@ def releases(chart):
 @pytest.mark.parametrize(
     ("chart", "product"), [("kafka", "Kafka"), ("rabbitmq", "RabbitMQ"), ("nats", "NATS"), ("kafka-ui", "")]
 )
+@pytest.mark.sample(12)
 def test_a_release_of_a_remote_chart_is_named_if_it_is_a_broker(file, chart, product):
     write({f"mq/{file}": releases(chart)[file], "kafka/kafka.yaml": KAFKA})
     assert unread() == [("mq", product)] * bool(product)

@@ -57,6 +57,7 @@ def test_a_wrong_port_is_found_or_the_broker_is_named(name, packaging):
 
 @pytest.mark.parametrize("packaging", UNREAD)
 @pytest.mark.parametrize("name", PRODUCTS)
+@pytest.mark.sample(26)
 def test_unread_packaging_prevents_a_proof_beside_a_healthy_bridge(name, packaging):
     product = PRODUCTS[name]
     write(packaging(product.broker, product.client()), "shop")

@@ -51,6 +51,7 @@ def _busy(text: str) -> str:
 
 @pytest.mark.parametrize("change", [_crlf, _commented, _busy], ids=lambda change: change.__name__.strip("_"))
 @pytest.mark.parametrize("case", sorted(EXPECTED))
+@pytest.mark.sample(24)
 def test_equivalent_files_give_the_same_findings(case: str, change: object, tmp_path: Path) -> None:
     for path in (CASES / case).iterdir():
         text = change(path.read_text())  # type: ignore[operator]

@@ -236,6 +236,7 @@ def test_clean_and_eviction_remove_only_entries(check, run, monkeypatch):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("product", PRODUCTS)
+@pytest.mark.sample(5)
 def test_entries_hold_no_secret(check, run, product):
     write(deployment(product))
     run("check", "--var", "X=" + "".join(HALVES), "--also", "json=../report.json")

@@ -45,6 +45,7 @@ def test_all_runners_print_the_same_report(run: Run, many: Path) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.release
 def test_the_runner_is_reported_only_with_the_runner_option(run: Run, many: Path) -> None:
     assert run("check", ".", "--jobs", "2").err == ""
     said = run("check", ".", "--runner", "auto").err

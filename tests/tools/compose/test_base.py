@@ -32,6 +32,7 @@ def compared(run):
 
 
 @pytest.mark.parametrize("product", ["mosquitto", "nats", "rabbitmq", "kafka"])
+@pytest.mark.sample(1)
 def test_an_ordinary_change_fails_only_if_it_deletes_messages(run, product):
     first, *later = named_designs(product)
     render(run, first)

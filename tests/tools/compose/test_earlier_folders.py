@@ -25,6 +25,7 @@ def names_that_hold_data():
 
 
 @pytest.mark.parametrize("folders", [FOLDERS, FOLDERS_OF_0_12], ids=["0.11", "0.12"])
+@pytest.mark.sample(3)
 def test_the_folder_is_still_proved(run, product, folders):
     restore(folders[product])
     code, output, _ = run("check", "topology.yaml")

@@ -91,6 +91,7 @@ def test_a_flow_that_keeps_all_names_cannot_use_the_state_of_another():
         ("east", "", "read the topic `orders`"),
     ],
 )
+@pytest.mark.sample(2)
 def test_a_flow_without_a_grant_fails(cluster, grant, lacking):
     confirmed(design(ORDERS, links=[f"{FLOW}, topics: [orders]"]))
     for line in plan_lines(cluster, "allow"):

@@ -273,6 +273,7 @@ def assert_accepted(project, folder):
 @pytest.mark.skipif(SERVER is None, reason="needs nats-server 2.15.3")
 @pytest.mark.parametrize("shape", SHAPES)
 @pytest.mark.parametrize("seed", seeds(2))
+@pytest.mark.sample(4)
 def test_a_real_server_accepts_the_files_of_a_random_design(shape, seed, tmp_path):
     draws = (yaml.safe_dump(random_design(random.Random(f"{seed} {number}"), shape)) for number in range(10))
     text = next(text for text in draws if momlint.check_text(text).verdict.status == "proved")

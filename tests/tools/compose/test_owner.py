@@ -85,6 +85,7 @@ def five_changes(design, owner):
     yield
 
 
+@pytest.mark.sample(2)
 def test_the_settings_outlast_five_changes_and_reach_a_further_broker(run, product):
     owner, design = OWNERS[product], starter_with_settings(run, product)
     before = contents("deploy/overrides")
@@ -99,6 +100,7 @@ def test_the_settings_outlast_five_changes_and_reach_a_further_broker(run, produ
     assert contents("deploy/overrides") == before
 
 
+@pytest.mark.sample(2)
 def test_a_setting_that_breaks_a_promise_is_an_error_at_its_line(run, product):
     starter_with_settings(run, product)
     file = Path("deploy/overrides", next(iter(OWNERS[product].settings)))

@@ -61,6 +61,7 @@ def random_rule(syntax: str, generator: random.Random) -> NameRule:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("syntax", ["kafka", "mqtt", "nats", "amqp", "regex"])
+@pytest.mark.sample(2)
 def test_the_difference_has_exactly_the_names_that_change(syntax: RuleSyntax) -> None:
     generator, sets = random.Random(62), NameSets(syntax)
     separator = SIGNS[syntax][0] if syntax in SIGNS else ""

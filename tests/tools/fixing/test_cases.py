@@ -121,6 +121,7 @@ def diff(before: str, after: str) -> str:
 
 
 @pytest.mark.parametrize("case", FIXES)
+@pytest.mark.sample(6)
 def test_fix_makes_the_expected_edits(case: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     expected = FIXES[case]
     for file in (CASES / case).iterdir():

@@ -22,6 +22,7 @@ _TOPOLOGIES = 3 * SCALE
 
 @pytest.mark.slow
 @pytest.mark.parametrize("times", DAMAGES)
+@pytest.mark.sample(1)
 def test_fixes_are_verified_and_minimal(times: int) -> None:
     results = list(islice(outcomes(random.Random(f"share {times}"), times), _TOPOLOGIES))
     assert not [result for result in results if result.is_worse]

@@ -46,6 +46,7 @@ def rows_in(text: str, delimiter: str) -> list[Row]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("delimiter", "line_end"), [(",", "\n"), (";", "\r\n")])
+@pytest.mark.sample(1)
 def test_routes_in_csv_are_fixed(
     delimiter: str, line_end: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

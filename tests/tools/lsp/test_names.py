@@ -168,6 +168,7 @@ def names_of(loaded: LoadedTopology) -> Iterator[tuple[str, str]]:
         "topologies/three-brokers/slip.yaml",
     ],
 )
+@pytest.mark.sample(4)
 def test_renaming_changes_no_verdict(example: str) -> None:
     """The findings keep their codes and lines, and the old name is no longer declared."""
     file = str(CHECKOUT / "examples" / example)

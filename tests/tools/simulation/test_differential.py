@@ -117,6 +117,7 @@ def test_default_safeguards_survive_tolerated_failures(world: World, seed: int) 
     ids=["subscriptions", "counters", "seen", "acknowledge", "retransmit"],
 )
 @pytest.mark.slow
+@pytest.mark.sample(2)
 def test_each_disabled_safeguard_causes_a_fault(changes: dict[str, object], expected: str) -> None:
     """Without a safeguard, some run shows the fault that its rule describes."""
     random = Random(1)

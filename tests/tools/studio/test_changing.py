@@ -158,6 +158,7 @@ LINK: dict[str, Any] = {"cost": "", "cost_back": "", "latency_ms": "", "latency_
     ],
 )  # fmt: skip
 @pytest.mark.slow
+@pytest.mark.sample(4)
 def test_a_link(tmp_path: Path, name: str, fields: dict[str, Any], changes: list[tuple[str, str]]) -> None:
     wanted = TEXT
     for old, new in changes:

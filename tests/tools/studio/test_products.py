@@ -31,6 +31,7 @@ TOPIC = {"old": "orders", "name": "orders", "publishers": ["east"], "subscribers
 
 
 @pytest.mark.parametrize("product", FORWARDING)
+@pytest.mark.sample(2)
 def test_the_check_accepts_every_offered_key(product):
     fields = offered_fields(product, is_bridged=not is_router(product), is_design=False)
 

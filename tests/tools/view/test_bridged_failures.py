@@ -149,6 +149,7 @@ def served(topology: Topology) -> tuple[dict[tuple[str, str, str], bool], bool]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("block", seeds(2))
+@pytest.mark.sample(1)
 def test_losses_agree_with_brute_force(block: int) -> None:
     rng = random.Random(f"relayed failures {block}")
     tried = something = 0

@@ -204,6 +204,7 @@ def test_a_message_stops_at_the_standby_that_it_reaches(draw):
         ("mosquitto", (), ("alternatives: {hub: [standby]}  ", "")),
     ],
 )
+@pytest.mark.sample(2)
 def test_a_failure_or_an_edited_link_moves_no_box(draw, name, arguments, edit):
     before, after = draw(name), draw(name, *arguments, edit=edit)
     for kind in ("broker", "zone", "member"):
@@ -344,7 +345,7 @@ def test_a_secret_in_the_name_of_a_site_is_masked(tmp_path):
 
 @pytest.mark.parametrize("has_mistake", [False, True], ids=["sound", "broken"])
 @pytest.mark.parametrize("name", DESIGNS)
-@pytest.mark.sample(9)
+@pytest.mark.sample(3)
 def test_nothing_overlaps_and_the_page_has_the_marks_of_the_image(browser, tmp_path, name, has_mistake):
     content = gather([write_design(tmp_path, name, has_mistake=has_mistake)], Options(engine="graph"))
     assert bool(content.report.summary.errors) == has_mistake

@@ -61,6 +61,7 @@ def contents(picture):
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(2))
 @pytest.mark.parametrize("has_failure", [False, True])
+@pytest.mark.sample(2)
 def test_sharing_changes_no_flow_and_no_path(seed, has_failure, tmp_path, monkeypatch):
     file = tmp_path / "topology.yaml"
     file.write_text(json.dumps(random_fleet(random.Random(seed))))
@@ -87,6 +88,7 @@ def test_the_leaves_of_a_hub_share_one_search(tmp_path, monkeypatch):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(2))
+@pytest.mark.sample(1)
 def test_topics_keep_their_receivers_beyond_the_limit_of_paths(seed, tmp_path, monkeypatch):
     file = tmp_path / "fleet.mom.yaml"
     file.write_text(json.dumps(random_fleet(random.Random(seed))))

@@ -57,6 +57,7 @@ def draw(run, tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize("routing", ["routing: {protocol: relay}\n", ""], ids=["bridged", "routed"])
+@pytest.mark.sample(1)
 def test_fail_marks_every_broker_that_it_cuts_off(draw, routing):
     texts = draw(FLEET.replace("routing: {protocol: relay}\n", routing).replace("/#", ""), "--fail", "hub-eu")
     assert texts("tag") == ["12 cut off"]

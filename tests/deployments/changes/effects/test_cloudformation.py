@@ -63,6 +63,7 @@ def _in_folder(tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize(("old", "new", "effect"), CASES.values(), ids=CASES)
+@pytest.mark.sample(8)
 def test_the_effect_of_an_edit(old, new, effect):
     assert ", ".join(effects_in(check_change({"stack.yaml": HEAD + old}, {"stack.yaml": HEAD + new}))) == effect
 

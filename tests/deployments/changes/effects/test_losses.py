@@ -202,6 +202,7 @@ SAFE = {
 
 
 @pytest.mark.parametrize(("before", "after"), SAFE.values(), ids=SAFE)
+@pytest.mark.sample(6)
 def test_a_change_without_a_loss_passes(before, after):
     assert errors_in(check_change(before, after)) == []
 

@@ -33,6 +33,7 @@ def calls_of(shape, services):
 
 
 @pytest.mark.parametrize("shape", BROKEN_EVERYWHERE)
+@pytest.mark.sample(2)
 def test_no_function_is_called_for_each_pair_of_services(shape):
     few, many = calls_of(shape, 6), calls_of(shape, 24)
     # Four times the services give 16 times the pairs, and at least 276 of them.

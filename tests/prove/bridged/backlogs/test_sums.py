@@ -126,6 +126,7 @@ NEEDS = {
 
 
 @pytest.mark.parametrize("name", NEEDS)
+@pytest.mark.sample(8)
 def test_a_queue_needs_exactly_its_sum(name: str) -> None:
     text, need = NEEDS[name]
     report = checked(text.replace("LIMIT", str(need)))

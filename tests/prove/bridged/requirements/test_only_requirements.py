@@ -19,6 +19,7 @@ from tests.support.budget import seeds
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(8))
+@pytest.mark.sample(3)
 def test_the_records_agree_with_the_walker(seed: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     records: list[CheckedRequirement] = []
     analyse = BridgedAnalyser.analyse

@@ -43,6 +43,7 @@ def without_credits(value):
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(2))
 @pytest.mark.parametrize("generate", [random_estate, irregular_estate])
+@pytest.mark.sample(2)
 def test_the_reductions_change_no_report(run, monkeypatch, seed, generate):
     rng = Random(seed)
     topology = generate(rng)

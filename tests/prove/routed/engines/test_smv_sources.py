@@ -113,6 +113,7 @@ class TestFiftyBrokers:
             ("broker-17-without-tables", "broker", ("17",)),
         ],
     )
+    @pytest.mark.sample(2)
     def test_the_fault_is_named(self, example: str, kind: str, brokers: tuple[str, ...]) -> None:
         """NuSMV and the graph engine find the same broken pairs and locate the same link or broker."""
         overlay, names = load(f"topologies/fifty-brokers/{example}.yaml")
@@ -182,7 +183,7 @@ SMALL_EXAMPLES = [path for path in EXAMPLES.rglob("*.yaml") if path.parent.name 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("path", sorted(str(path.relative_to(EXAMPLES)) for path in SMALL_EXAMPLES))
-@pytest.mark.sample(9)
+@pytest.mark.sample(3)
 def test_nusmv_reads_every_example(path: str) -> None:
     """NuSMV's verdicts on each rendered example match the graph engine, the SMT engine and the CTL checker."""
     source = read_source((EXAMPLES / path).read_bytes(), str(EXAMPLES / path))

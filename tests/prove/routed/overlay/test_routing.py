@@ -30,6 +30,7 @@ topics:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(10))
+@pytest.mark.sample(4)
 def test_entries_can_be_added_in_any_order(seed):
     rng = Random(seed)
     topology = random_topology(rng, edges=True, static_rows=True, colours=True, tables=False, recovery=False)

@@ -135,7 +135,7 @@ PAIRS = {
 
 @rendered
 @pytest.mark.parametrize("kind", PAIRS)
-@pytest.mark.sample(5)
+@pytest.mark.sample(2)
 def test_releases_that_address_each_other_are_checked_together(kind):
     write(CHART | PAIRS[kind])
     assert codes(check(render=True)) == LOOP

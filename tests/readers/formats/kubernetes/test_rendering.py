@@ -119,6 +119,7 @@ def test_cycle_of_bases():
 
 @real
 @pytest.mark.parametrize("seed", seeds(8))
+@pytest.mark.sample(3)
 def test_direct_reading_agrees_with_kustomize(seed):
     random = Random(seed)
     write({"in/base/kustomization.yaml": "resources: [all.yaml]\n", "in/base/all.yaml": dump(*broker("mq"))})

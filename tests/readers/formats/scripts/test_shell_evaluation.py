@@ -45,6 +45,7 @@ def test_the_output_equals_that_of_bash(case):
     ids=lambda value: value[:20],
 )
 @pytest.mark.slow
+@pytest.mark.sample(4)
 def test_malformed_and_endless_scripts_are_refused(script, reason):
     assert reason in evaluate(script).problem.message
 

@@ -83,6 +83,7 @@ def filled(files, **changes):
 
 
 @pytest.mark.parametrize("place", PLACES)
+@pytest.mark.sample(4)
 def test_a_broken_value_is_an_error_at_its_place(repository, place):
     files = PLACES[place]
     assert repository.faults(filled(files)) == []

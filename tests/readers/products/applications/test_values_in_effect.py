@@ -171,6 +171,7 @@ MOUNTED = {
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", MOUNTED)
+@pytest.mark.sample(2)
 def test_damage_neither_removes_a_client_nor_proves_it(name):
     chance, text = random.Random(name), MOUNTED[name]
     till = {"image": "acme/till", "volumes": [f"./{name}:/app/{name}"]}

@@ -64,7 +64,7 @@ def cases():
 
 
 @pytest.mark.parametrize(("build", "form"), [*cases()])
-@pytest.mark.sample(32)
+@pytest.mark.sample(11)
 def test_a_fault_is_reported_and_its_control_is_proved(build, form):
     code, words, _ = FAULTS[build]
     write(build(is_faulty=True).files(form))

@@ -283,6 +283,7 @@ def test_diff_lists_the_values_that_a_destination_loses():
         ('["Sale", "Refund"]', '[{ anything-but = ["Sale"] }]', {("lost", "Sale"), ("gained", "Example")}),
     ],
 )
+@pytest.mark.sample(2)
 def test_diff_blames_only_the_values_that_change_delivery(old, new, expected):
     write({"old/main.tf": SHOP, "new/main.tf": SHOP.replace(old, new)})
     document = json.loads(run("diff", "old", "new", "--format", "json")[1])

@@ -118,7 +118,7 @@ def checked(*arguments, **options):
 @pytest.mark.parametrize("form", FORMS)
 @pytest.mark.parametrize("name", TWINS)
 @pytest.mark.slow
-@pytest.mark.sample(21)
+@pytest.mark.sample(7)
 def test_a_fault_is_reported_and_its_twin_is_proved(name, form):
     expected, faulty, corrected = TWINS[name]
     report = checked(*faulty, form)

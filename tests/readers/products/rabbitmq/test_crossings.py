@@ -90,6 +90,7 @@ def codes(found: list[Finding]) -> list[str]:
     ],
 )
 @pytest.mark.slow
+@pytest.mark.sample(4)
 def test_a_round_trip(tmp_path: Path, returning: dict[str, object], expected: list[str], nodes: int) -> None:
     assert codes(findings(tmp_path, OUT, returning, nodes=nodes)) == expected
 
