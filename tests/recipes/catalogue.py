@@ -37,5 +37,9 @@ def with_rule(folder: Path, family: str, code: str, id_: str) -> Iterator[None]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(resources, "folder", lambda name: str(rules) if name == "rules" else folder_of(name))
         _forget()
-        yield
-    _forget()
+        try:
+            yield
+        finally:
+            # Otherwise a failed test would leave its rule to all later ones.
+            patch.undo()
+            _forget()
