@@ -31,130 +31,88 @@ validation: {invalid_links: true, invalid_link_anchors: true}
 
 nav:
   - Overview: index.md
+  - Does it support my stack?: support.md
   - Start:
-      - Tutorial: tutorial.md
+      - Your first check: tutorial.md
       - Concepts: concepts.md
       - Read a verdict: guides/read-a-verdict.md
+      - Troubleshoot: guides/troubleshoot.md
   - Products:
       - Kafka: products/kafka.md
+      - Kafka reference: products/kafka-reference.md
       - RabbitMQ: products/rabbitmq.md
+      - RabbitMQ reference: products/rabbitmq-reference.md
       - NATS: products/nats.md
+      - NATS reference: products/nats-reference.md
       - MQTT: products/mqtt.md
+      - MQTT reference: products/mqtt-reference.md
       - ActiveMQ: products/activemq.md
+      - ActiveMQ reference: products/activemq-reference.md
       - AWS: products/aws.md
-  - Tasks:
-      - Write a topology file: guides/write-a-topology.md
+      - AWS reference: products/aws-reference.md
+  - Designs:
+      - Write a design: guides/write-a-topology.md
       - Filter topics: guides/filter-topics.md
+      - From a spreadsheet to a deployment: guides/build-an-estate.md
+      - Try a design with Compose: guides/write-broker-files.md
+      - Change running brokers: guides/change-running-brokers.md
+      - Draw diagrams: guides/draw-diagrams.md
+      - The studio and editors: guides/editors.md
+  - Failures and outages:
       - Survive failures: guides/survive-failures.md
       - Survive the loss of a zone or a region: guides/survive-the-loss-of-a-zone.md
       - Survive a long outage: guides/survive-a-long-outage.md
-      - Write the brokers' files: guides/write-broker-files.md
-      - Change running brokers: guides/change-running-brokers.md
+  - Repositories and pull requests:
       - Check a repository: guides/check-a-repository.md
+      - Compare a design with a deployment: guides/compare-with-a-design.md
       - Gate a pull request: guides/run-in-ci.md
       - Fix or suppress a finding: guides/fix-findings.md
-      - Check a topic registry on Spark: guides/check-a-topic-registry.md
-      - Write specifications: guides/write-specifications.md
+      - Write custom rules and policies: guides/write-custom-rules.md
+  - Registries and Spark:
+      - Check a topic registry: guides/check-a-topic-registry.md
+      - Check large inputs: guides/check-large-inputs.md
+  - Routed networks:
+      - Routers: routed/routers.md
       - Plan recovery tables: routed/plan-recovery-tables.md
-      - Troubleshoot: guides/troubleshoot.md
+      - Write specifications: routed/write-specifications.md
+      - Simulate traffic: routed/simulate-traffic.md
+      - Check protocols: routed/check-protocols.md
   - Reference:
       - Rules: rules/
-      - Commands:
-          - Overview: reference/commands.md
-          - Options: reference/options.md
-          - Settings: reference/settings.md
-          - Hooks and the Action: reference/ci.md
-          - Automatic fixes and baselines: reference/fixes.md
-          - Python API: python.md
-      - Topology files:
+      - Commands: reference/commands.md
+      - Options: reference/options.md
+      - Settings: reference/settings.md
+      - Python API: reference/python.md
+      - Designs:
           - Keys: reference/topology-keys.md
-          - Topology file details: reference/topology-files.md
-          - Bridged topology details: reference/bridged-topologies.md
-          - Failure details: reference/failures.md
-          - Cluster details: reference/clusters.md
-          - Durable delivery: reference/durability.md
-          - Backlog details: reference/backlogs.md
-          - Rows and tables: reference/rows.md
-          - Large tables: reference/large-tables.md
-          - The specification language: reference/specifications.md
-          - Recovery tables: reference/recovery-tables.md
-          - Keys of models and simulation: reference/model-keys.md
-      - Results:
-          - Verdict details: reference/verdicts.md
-          - Required settings: reference/required-settings.md
+          - Keys of models: reference/model-keys.md
+          - Files and links: reference/topology-files.md
+          - Failures, clusters and backlogs: reference/failures.md
+          - Tables: reference/tables.md
           - Written files: reference/written-files.md
-          - Assumptions: reference/assumptions.md
-          - Limits: reference/limits.md
-          - Reports: reference/reports.md
-          - Report keys: reference/report-keys.md
-          - Certificates: reference/certificates.md
-      - More guides:
-          - From a spreadsheet to a deployment: guides/build-an-estate.md
-          - Compare a topology file with a deployment: guides/compare-with-a-design.md
-          - Draw diagrams: guides/draw-diagrams.md
-          - Edit in the studio: guides/edit-in-the-studio.md
-          - Set up an editor: guides/set-up-an-editor.md
-          - Check large inputs: guides/check-large-inputs.md
-          - Write custom rules: guides/write-custom-rules.md
-          - Simulate traffic: routed/simulate-traffic.md
-          - Check event ordering: routed/check-event-ordering.md
-          - Check clients: routed/check-clients.md
       - Deployments:
-          - How momlint finds them: reference/discovery.md
-          - Requirements: reference/requirements.md
-          - Workloads: reference/workloads.md
-          - Refused settings: reference/broker-settings.md
-          - Addresses: reference/addresses.md
-          - Hops: reference/hops.md
-          - Clients: reference/clients.md
-          - Placement rules: reference/placement.md
+          - How momlint reads them: reference/deployments.md
+          - Supported settings: reference/broker-settings.md
           - Changes: reference/changes.md
-      - Brokers:
-          - Overview: brokers/index.md
-          - Supported settings: brokers/settings.md
-          - MQTT brokers: brokers/mosquitto.md
-          - NATS: brokers/nats.md
-          - RabbitMQ: brokers/rabbitmq.md
-          - ActiveMQ Classic: brokers/activemq.md
-          - Artemis: brokers/artemis.md
-          - Kafka: brokers/kafka.md
-          - Qpid, Skupper and Zenoh: brokers/qpid.md
-          - Amazon SNS, SQS and EventBridge: brokers/aws.md
-      - Formats:
-          - Overview: formats/index.md
-          - Docker Compose: formats/compose.md
-          - Shell scripts: formats/scripts.md
-          - Documents: formats/documents.md
-          - Terraform: formats/terraform.md
-          - CloudFormation: formats/cloudformation.md
-          - Serverless Framework: formats/serverless.md
-          - Amazon ECS: formats/ecs.md
+          - Compose, scripts and Ansible: formats/compose.md
           - Kubernetes: formats/kubernetes.md
-          - Deployment commands: formats/deployment-commands.md
-          - Helm: formats/helm.md
-          - Kustomize: formats/kustomize.md
-          - Redpanda Connect: formats/redpanda-connect.md
-          - Bitnami's charts: formats/bitnami-charts.md
-          - Ansible: formats/ansible.md
-          - Templates: formats/templates.md
+          - Terraform and CloudFormation: formats/terraform.md
           - Applications: formats/applications.md
-          - Volumes and host names: formats/volumes.md
-  - Appendix:
+      - Results:
+          - Reports and certificates: reference/reports.md
+          - Report keys: reference/report-keys.md
+          - Assumptions: reference/assumptions.md
+      - Limits: reference/limits.md
+      - Security: reference/security.md
+  - Evidence:
       - Accuracy: accuracy.md
       - Speed: speed.md
-      - Security: reference/security.md
-      - What Proved means: design/proofs.md
-      - Architecture: design/architecture.md
-      - Broker models: design/broker-models.md
-      - Dependencies: design/dependencies.md
       - Source papers: sources.md
   - Changelog: changelog.md
   - Contributing:
       - Overview: contributing.md
       - Glossary of the source: contributing/glossary.md
-      - Add a rule or an analyser: contributing/rules.md
-      - Add a key: contributing/keys.md
-      - Add a broker product: contributing/products.md
-      - Add a format: contributing/formats.md
+      - Architecture: contributing/architecture.md
+      - Dependencies: contributing/dependencies.md
+      - Recipes: contributing/recipes.md
       - Set up the test programs: contributing/test-programs.md
-      - Make a release: contributing/releases.md

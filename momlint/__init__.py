@@ -1,6 +1,7 @@
 """A linter for networks of message brokers.
 
-`check`, `check_text` and `inventory` are the Python API (see docs/python.md). Modules are imported on first use.
+`check`, `check_text` and `inventory` are the Python API (see docs/reference/python.md). Modules are imported on first
+use.
 """
 
 from momlint.version import __version__

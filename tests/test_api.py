@@ -118,7 +118,7 @@ def test_every_exported_name_exists() -> None:
 
 
 def test_every_documented_name_exists() -> None:
-    section = (CHECKOUT / "docs/python.md").read_text(encoding="utf-8").partition("## Public names")[2]
+    section = (CHECKOUT / "docs/reference/python.md").read_text(encoding="utf-8").partition("## Public names")[2]
     rows = [re.findall(r"`([\w.]+)`", row) for row in section.splitlines() if row.startswith("| `")]
     assert [module for module, *_ in rows] == ["momlint", "momlint.cli", "momlint.report"]
     for module, *names in rows:

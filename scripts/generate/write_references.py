@@ -169,8 +169,8 @@ def assumptions() -> str:
         "A [verdict](verdicts.md) names each condition that is particular to its input. "
         "`--verbose` adds the general ones, and the reasons. JSON has these names. `inspect` lists the "
         "[links](hops.md#assumed-conditions) and [services](clients.md) that need one. "
-        "The page of each [broker](../brokers/index.md) and "
-        "[format](../formats/index.md) explains its own.\n",
+        "The page of each [broker](../support.md) and "
+        "[format](../support.md#formats) explains its own.\n",
     ]
     for subject, conditions in known_conditions().items():
         lines += [f"| Condition | {subject} |", "|---|---|"]

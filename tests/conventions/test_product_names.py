@@ -75,7 +75,7 @@ def test_comparisons_with_names_are_found(code: str, lines: list[int]) -> None:
 
 
 def test_shared_code_asks_for_facts_and_not_for_names() -> None:
-    """See "State the facts of a product" in docs/contributing/products.md."""
+    """See "State the facts of a product" in docs/contributing/recipes.md."""
     comparisons = []
     for file in filter(is_shared, sorted(SOURCE.rglob("*.py"))):
         code = file.read_text(encoding="utf-8")

@@ -12,11 +12,7 @@ from tests.support.paths import CHECKOUT
 
 pytestmark = pytest.mark.slow
 
-PAGES = (
-    "topology-files",
-    "bridged-topologies",
-    "clusters",
-)
+PAGES = ("topology-files", "failures")
 #: The page and line of each complete topology → its text.
 EXAMPLES = {
     f"{page}:{step.line}": step.body

@@ -79,7 +79,7 @@ def test_every_dependency_is_documented() -> None:
         *(requirement for group in project["dependency-groups"].values() for requirement in group),
     ]
     names = {re.split(r"[\[<>=!~;\s]", requirement)[0].lower() for requirement in wanted}
-    table = (CHECKOUT / "docs/design/dependencies.md").read_text(encoding="utf-8").lower()
+    table = (CHECKOUT / "docs/contributing/dependencies.md").read_text(encoding="utf-8").lower()
     table = table.partition("## code in place of a library")[0]
     listed = {word.strip() for row in re.findall(r"^\| ([^|]+) \|", table, re.MULTILINE) for word in row.split(",")}
     assert names - listed == set()
@@ -94,9 +94,8 @@ def test_the_language_pages_show_every_core_key() -> None:
         "guides/survive-failures",
         "guides/survive-the-loss-of-a-zone",
         "reference/topology-files",
-        "reference/bridged-topologies",
-        "reference/requirements",
-        "reference/clusters",
+        "reference/failures",
+        "guides/compare-with-a-design",
     )
     text = "".join((CHECKOUT / "docs" / f"{page}.md").read_text(encoding="utf-8") for page in names)
     shown = set(re.findall(r"([a-z_]+)[:`]", text))

@@ -32,9 +32,9 @@ def write_files(page: str, folder: Path) -> None:
             walk.save(step.language, step.title, step.body)
 
 
-@pytest.mark.parametrize("page", ["index", "nats", "rabbitmq"])
+@pytest.mark.parametrize("page", ["support", "products/nats-reference", "products/rabbitmq-reference"])
 def test_the_topology_of_a_reference_page_is_proved(page: str, tmp_path: Path) -> None:
-    examples = [step for step in steps(DOCS / "brokers" / f"{page}.md") if step.language == "yaml" and not step.title]
+    examples = [step for step in steps(DOCS / f"{page}.md") if step.language == "yaml" and not step.title]
     assert examples
     for example in examples:
         (tmp_path / "topology.yaml").write_text(example.body, encoding="utf-8")
@@ -46,11 +46,11 @@ def test_the_topology_of_a_reference_page_is_proved(page: str, tmp_path: Path) -
     [
         ("products/kafka", "mirror.yaml"),
         ("products/kafka", "active.yaml"),
-        ("brokers/kafka", "chain.yaml"),
-        ("brokers/kafka", "private.yaml"),
+        ("products/kafka-reference", "chain.yaml"),
+        ("products/kafka-reference", "private.yaml"),
         ("products/nats", "regions.yaml"),
-        ("brokers/nats", "private.yaml"),
-        ("brokers/nats", "racks.yaml"),
+        ("products/nats-reference", "private.yaml"),
+        ("products/nats-reference", "racks.yaml"),
         ("products/nats", "local.yaml"),
         ("products/nats", "depots.yaml"),
         ("products/nats", "topology.yaml"),
@@ -66,10 +66,10 @@ def test_a_repair_that_prints_no_finding_is_proved(page: str, name: str, tmp_pat
 @pytest.mark.parametrize(
     ("page", "name", "old", "new", "status"),
     [
-        ("brokers/mosquitto", "overlap.yaml", '"2.1"', '"2.0"', "proved"),
-        ("brokers/mosquitto", "overlap.yaml", '{version: "2.1"}', "", "incomplete"),
-        ("brokers/mosquitto", "overlap.yaml", ', "+/b"', "", "proved"),
-        ("brokers/kafka", "controllers.yaml", "roles: [broker]", "roles: [broker, controller]", "proved"),
+        ("products/mqtt-reference", "overlap.yaml", '"2.1"', '"2.0"', "proved"),
+        ("products/mqtt-reference", "overlap.yaml", '{version: "2.1"}', "", "incomplete"),
+        ("products/mqtt-reference", "overlap.yaml", ', "+/b"', "", "proved"),
+        ("products/kafka-reference", "controllers.yaml", "roles: [broker]", "roles: [broker, controller]", "proved"),
         ("products/nats", "regions.yaml", "placement: xr", "placement: xr\n    durable: true", "failed"),
         (
             "products/nats",

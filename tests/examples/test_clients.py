@@ -1,6 +1,7 @@
 """Check the verdicts and traces of the client examples.
 
-The expected traces follow from docs/routed/check-clients.md. The comment on each explains why no shorter trace exists.
+The expected traces follow from docs/routed/check-protocols.md.
+The comment on each explains why no shorter trace exists.
 """
 
 from __future__ import annotations

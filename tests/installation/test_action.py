@@ -126,7 +126,7 @@ def test_action_inputs_are_documented_and_steps_are_pinned() -> None:
     for name, declaration in (*ACTION["inputs"].items(), *ACTION["outputs"].items()):
         assert declaration["description"].strip(), name
     text = (CHECKOUT / "action.yml").read_text()
-    documented = (CHECKOUT / "docs" / "reference" / "ci.md").read_text()
+    documented = (CHECKOUT / "docs" / "guides" / "run-in-ci.md").read_text()
     for name in ACTION["inputs"]:
         assert f"inputs.{name} " in text, name
         assert f"| `{name}` |" in documented, name

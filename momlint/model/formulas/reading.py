@@ -120,7 +120,7 @@ def unreadable(topology: Topology) -> Iterator[Draft]:
                 "MOM102",
                 spec.formula_place((error.start, error.end)),
                 phrase("spec-error", title=title(spec), message=error.message),
-                help="use NuSMV's syntax; docs/guides/write-specifications.md lists the operators and names",
+                help="use NuSMV's syntax; docs/routed/write-specifications.md lists the operators and names",
             )
 
 

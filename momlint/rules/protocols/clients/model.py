@@ -156,7 +156,7 @@ class PubsubRole:
 
 @dataclass(frozen=True, slots=True)
 class PubsubBroker:
-    """The broker's delivery settings. See docs/routed/check-clients.md.
+    """The broker's delivery settings. See docs/routed/check-protocols.md.
 
     - `workers`: the number of messages that the broker delivers at the same time.
     - `live`: a worker reads the current subscribers, instead of a snapshot from the time of publication.

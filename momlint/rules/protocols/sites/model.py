@@ -3,7 +3,7 @@
 `read` builds a `Design` of sites, clients and delivery settings, and reports undeclared names as MOM102. References are
 tuple indices. `SiteTree` computes the paths and distances between the sites.
 
-docs/routed/check-event-ordering.md describes the protocol. The engines `explore` and `smt` share only `FailoverModel`,
+docs/routed/check-protocols.md describes the protocol. The engines `explore` and `smt` share only `FailoverModel`,
 its steps and its counterexamples, which `replay` validates.
 
 A site has one active broker at a time, and its *term* numbers those brokers from 0. With ordering, a site processes an

@@ -1,6 +1,6 @@
 """Replays a counterexample step by step to validate it before it is reported.
 
-This interpreter follows the protocol in docs/routed/check-event-ordering.md without any state-space reduction. It
+This interpreter follows the protocol in docs/routed/check-protocols.md without any state-space reduction. It
 shares only the data model with the search engines.
 
 `model` describes the kinds of step. A site has one active broker at a time, and its *term* numbers those brokers from

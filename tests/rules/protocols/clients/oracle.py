@@ -1,4 +1,4 @@
-"""Reimplements the client semantics from docs/routed/check-clients.md as an independent oracle.
+"""Reimplements the client semantics from docs/routed/check-protocols.md as an independent oracle.
 
 A configuration is (workers, retained, clients). The oracle tracks every fact that a formula mentions and merges no
 states. The search is breadth first, so the first hit is a shortest trace.

@@ -1,6 +1,6 @@
 """Replays failover counterexamples as an independent oracle and records the deliveries.
 
-It follows docs/routed/check-event-ordering.md, stores relations rather than broker objects, and shares only data types
+It follows docs/routed/check-protocols.md, stores relations rather than broker objects, and shares only data types
 with the checker of sites. An invalid step raises `AssertionError`.
 """
 
