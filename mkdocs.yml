@@ -80,12 +80,10 @@ nav:
   - Reference:
       - Rules: rules/
       - Commands: reference/commands.md
-      - Options: reference/options.md
-      - Settings: reference/settings.md
+      - Options and settings: reference/options.md
       - Python API: reference/python.md
       - Designs:
           - Keys: reference/topology-keys.md
-          - Keys of models: reference/model-keys.md
           - Files and links: reference/topology-files.md
           - Failures, clusters and backlogs: reference/failures.md
           - Tables: reference/tables.md
