@@ -320,7 +320,7 @@ def _assignment(setting: Setting) -> str:
     if setting.name in words.fields:
         text = f"{words.fields[setting.name]} `{setting.value}`"
     elif setting.value == words.absent:
-        text = f"No `{setting.name}`"
+        text = f"no `{setting.name}`"
     return f"{text} or more" if setting.is_minimum else text
 
 

@@ -118,3 +118,15 @@ def test_a_connector_is_particular_and_a_whole_group_of_brokers_is_a_pattern() -
 def test_no_general_sentence_names_a_part_of_the_input() -> None:
     assert not [name for name, wording in CONDITIONS.items() if wording.is_general and wording.lists]
     assert not [name for name, wording in LIMITS.items() if wording.is_general and "{" in wording.sentence]
+
+
+def test_a_setting_that_must_be_absent_continues_its_sentence() -> None:
+    design = """\
+momlint: 1
+routing: {product: rabbitmq}
+brokers: [ship, shore]
+links: [{from: ship, to: shore, kind: shovel, durable: true, backlog: {max_messages: 9000, max_age: unlimited}}]
+topics:
+  logs: {publishers: [ship], subscribers: [shore], durable: true, max_outage: 1h, rate: 30/min}
+"""
+    assert "(or no limit) and no `message-ttl`" in verdict_text(checked(design), verbose=False)

@@ -96,7 +96,8 @@ def test_the_rows_of_different_clusters_are_different_topics() -> None:
     ("entries", "line", "words"),
     [
         ([f"a: {{{ENDS}, config: {{min.insync.replicas: 2}}}}"], 5, "write `min_insync_replicas: 2`"),
-        ([f"a: {{{ENDS}, retention: 7d}}"], 5, "write `config: {retention.ms: 14d}`"),
+        ([f"a: {{{ENDS}, config: {{min.insync.replicas: 2}}}}"], 5, "both need brokers with `cluster`"),
+        ([f"a: {{{ENDS}, retention: 7d}}"], 5, "as in `config: {retention.ms: 14d}`"),
         ([f"a: {{{ENDS}, cleanup_policy: compact}}"], 5, "write `config: {cleanup.policy: compact}`"),
         ([f"a: {{{ENDS}, config: {{cleanup.policy: [compact]}}}}"], 5, "one value"),
         ([f'"a*": {{{ENDS}, config: {{retention.ms: 1d}}}}'], 5, "no entry names a topic of `a*`"),

@@ -47,6 +47,8 @@ def _minimums(context: ResolutionContext, entries: Sequence[Topic]) -> Iterator[
     values = {entry.config_place(MINIMUM).key: entry.config[MINIMUM] for entry in entries if MINIMUM in entry.config}
     for place in context.distinct(values):
         help_ = f"remove it, and write `min_insync_replicas: {values[place]}` beside `replicas`"
+        if not context.origins.members:
+            help_ += "; both need brokers with `cluster`, as in `east-1: {cluster: east}`"
         yield Draft("MOM102", place, phrase("config-has-own-key", key=MINIMUM), help_)
 
 

@@ -107,7 +107,7 @@ _RECOVERY_TIME = MeantKey(
 _NOTE = MeantKey("", "keep it in a comment, or start the key with `x-`, which momlint ignores")
 _LABEL = MeantKey("tags", "keep it in a comment, or as a label in `tags`")
 _LINK_LABEL = MeantKey("", "keep it in a comment")
-_RETENTION = _BACKLOG._replace(key="", if_product=(("kafka", "write `config: {retention.ms: 14d}`"),))
+_RETENTION = _BACKLOG._replace(key="", if_product=(("kafka", "write it as in `config: {retention.ms: 14d}`"),))
 _CLEANUP = UNMODELLED._replace(if_product=(("kafka", "write `config: {cleanup.policy: compact}`"),))
 _TOPIC_SETTING = UNMODELLED._replace(
     if_product=(("kafka", "write it under `config` with Kafka's name, as in `config: {compression.type: zstd}`"),)
