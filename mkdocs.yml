@@ -113,4 +113,3 @@ nav:
       - Architecture: contributing/architecture.md
       - Dependencies: contributing/dependencies.md
       - Recipes: contributing/recipes.md
-      - Set up the test programs: contributing/test-programs.md

@@ -4,7 +4,8 @@ A rule's ``yields_to`` lists the rules that supersede it, and `Draft.about` list
 or hops. Suppose that rule B yields to rule A. If A reports a route, `settle` drops the finding of B about that route,
 and keeps those of B about other routes.
 
-Only a reported finding supersedes others, so suppressing it reveals the next one.
+Only a reported finding supersedes others, so suppressing it reveals the next one. The only cycles in the
+rules' files are among MOM302, MOM303 and MOM403, where the earliest failure scenario decides.
 """
 
 from __future__ import annotations
