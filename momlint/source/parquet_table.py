@@ -4,6 +4,9 @@ Neither has lines, so each file gets a text for excerpts. Line 2 shows row 2, as
 rows of a DataFrame have no number, so each is a file of its own, such as ``registry.topics[name=orders, source=dc01]``.
 
 The *position* of a Parquet row has the number of its file, above `ROW_BITS` bits for its index in that file.
+
+A folder has the parts that Spark would read, whatever their names. A folder of which Spark would omit a part is
+refused. So is one with the log of a table format such as Delta, because its files include deleted or uncommitted rows.
 """
 
 from __future__ import annotations

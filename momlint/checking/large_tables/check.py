@@ -14,6 +14,9 @@ In the code, a unit is an integer that `ClassIndex` gives it. Its *weight* is th
 the size of its class in step 1, and 1 in step 2. The *repeat* of step 2 sets the earlier weight to 0.
 
 A step raises `Dependent` if the topics may affect each other. The caller then checks the file as a whole.
+
+The report differs from that of a small table. A fault that affects several slices may get a finding in each, and a
+wrong cell is reported at the first row of each class that has it.
 """
 
 from __future__ import annotations

@@ -2,6 +2,9 @@
 
 A recovery table gives a broker's next hops in every colour. It is *condensed*: one route lists all colours in which a
 destination has the same next hop, instead of one table for each colour.
+
+Reading the tables needs 25 bytes for each route, and 4 more for each colour that the route lists. A check then holds 8
+bytes for each routing entry in each process, and 16 for each entry that a failure changes.
 """
 
 from __future__ import annotations

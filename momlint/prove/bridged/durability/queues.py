@@ -18,6 +18,8 @@ is its position in the requirement.
 
 `_ClassCheck` runs the search for one topic class. `_Passage` tells `OutageCheck.follow` which queues have room, and
 `Approaches` finds the steps that lead to a subscriber.
+
+The solver does not confirm these sums. ``momlint fix`` never raises a limit, because it describes the real broker.
 """
 
 from __future__ import annotations

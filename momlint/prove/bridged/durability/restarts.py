@@ -5,6 +5,9 @@ backlog acts like an outage of that link, so `find_risks` searches the paths.
 
 A weakness is a store that may lose messages in a restart. An exposure is a requirement whose messages pass through such
 a store. A `judge` function decides whether a store keeps its messages.
+
+A restart is checked in normal operation, and not together with another failure. The restarted node is assumed to hold
+every store of its cluster that has only one replica.
 """
 
 from __future__ import annotations

@@ -8,6 +8,9 @@ their pods on separate nodes.
 
 A `judge` is the `DomainAvailability` of one key. A store is *on the way* if a link between the ends of a route needs
 it. Clusters are numbered by their position in `Topology.clusters`.
+
+The solver searches with up to two more domains than the rules need. momlint reads no affinity between clusters, so a
+route that is lost only if several clusters fail together is uncertain.
 """
 
 from __future__ import annotations

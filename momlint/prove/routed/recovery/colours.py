@@ -17,6 +17,9 @@ declares it. These predicates tell the searches how messages travel, each strict
     always_computes_paths         brokers compute shortest paths again after each failure
     always_takes_shortest_paths   and no static route or choice of hubs leads a message off them
     selects_failures              and budgets or failover need the tolerated failures
+
+A planned colour gets the lowest free number, or a name such as ``1--2+4``. It applies only to the entries that tolerate
+its failure, whereas a written colour applies to every entry.
 """
 
 from __future__ import annotations

@@ -11,6 +11,9 @@ binds tightest, then ``and``, then ``or``. A word is a predicate, a state, ``rol
 if it has characters other than letters, digits, ``_``, ``-`` and ``.``.
 
 A `SearchBudget` limits the size and duration of a search. Exceeding it leaves the query undecided.
+
+The broker does not notice a crash, so a crashed client keeps its subscriptions. A received message for which no step
+applies leaves the state unchanged. With ``notify: each``, a worker is free one step after its last delivery.
 """
 
 from __future__ import annotations

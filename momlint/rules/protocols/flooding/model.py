@@ -9,6 +9,9 @@ the sequence number that it carries, which wraps around.
 
 docs/routed/simulate-traffic.md describes the protocol. The engines `explore` and `smt` share only these types. `replay`
 validates their counterexamples.
+
+A broker resends a notice until each neighbour acknowledges it. Retransmissions and messages on a failing link do not
+count against the bound on losses. For a failure that no colour describes, the check requires only the acknowledgements.
 """
 
 from __future__ import annotations

@@ -9,6 +9,12 @@ its steps and its counterexamples, which `replay` validates.
 A site has one active broker at a time, and its *term* numbers those brokers from 0. With ordering, a site processes an
 event only after all lower numbers of the same *counter*. `Numbering` says what has a counter: each publisher, each
 link, the sequencer, or each subscriber at the sequencer. Other modules call a `FailoverModel` ``world``.
+
+The model has these further rules. An event without subscribers still takes a number, and a site forwards events at once
+unless the numbering is by link. A broker repeats its request until the sequencer answers, and with replicated counters
+it gets the same number. Without ``seen``, a standby delivers a repeated event if it is next in order. Messages in
+flight to a failed broker are lost, but those from it arrive. A slow broker that a standby has replaced delivers
+nothing, but may forward its pending events until it learns of the failover. The order of the standbys wraps round.
 """
 
 from __future__ import annotations
