@@ -72,6 +72,7 @@ nav:
       - Check a topic registry: guides/check-a-topic-registry.md
       - Check large inputs: guides/check-large-inputs.md
   - Routed networks:
+      - Routed networks and colours: routed/colours.md
       - Routers: routed/routers.md
       - Plan recovery tables: routed/plan-recovery-tables.md
       - Write specifications: routed/write-specifications.md

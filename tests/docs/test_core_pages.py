@@ -2,24 +2,36 @@
 
 from __future__ import annotations
 
+from functools import reduce
 from pathlib import Path
 
 import pytest
 
 import momlint
-from tests.docs.walking import steps
+from tests.docs.walking import patched, steps
 from tests.support.paths import CHECKOUT
 
 pytestmark = pytest.mark.slow
 
-PAGES = ("topology-files", "failures")
+PAGES = ("reference/topology-files", "reference/failures", "routed/colours")
+
+
+def titled(page: str, title: str) -> str:
+    """Return the file `title` of a page, as it is after its last edit."""
+    first, *edits = [step.body for step in steps(CHECKOUT / "docs" / f"{page}.md") if step.title == title]
+    return reduce(patched, edits, first)
+
+
 #: The page and line of each complete topology → its text.
 EXAMPLES = {
     f"{page}:{step.line}": step.body
     for page in PAGES
-    for step in steps(CHECKOUT / "docs" / "reference" / f"{page}.md")
+    for step in steps(CHECKOUT / "docs" / f"{page}.md")
     if step.language == "yaml" and not step.title
 }
+EXAMPLES["weather"] = titled("routed/colours", "weather.yaml")
+EXAMPLES["rentals"] = titled("reference/failures", "rentals.yaml")
+EXAMPLES["islands"] = titled("reference/failures", "islands.yaml").replace("unprotected: [", "unprotected: [north, ")
 
 
 def check(text: str, folder: Path) -> tuple[str, set[str]]:

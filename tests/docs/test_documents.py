@@ -95,6 +95,7 @@ def test_the_language_pages_show_every_core_key() -> None:
         "guides/survive-the-loss-of-a-zone",
         "reference/topology-files",
         "reference/failures",
+        "routed/colours",
         "guides/compare-with-a-design",
     )
     text = "".join((CHECKOUT / "docs" / f"{page}.md").read_text(encoding="utf-8") for page in names)

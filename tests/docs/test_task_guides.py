@@ -24,6 +24,11 @@ def test_each_file_is_proved_after_its_last_repair(guide: str, tmp_path: Path) -
     assert set(statuses.values()) == {"proved"}, statuses
 
 
+def test_the_designs_that_share_a_file_are_proved(tmp_path: Path) -> None:
+    write_files("write-a-topology", tmp_path)
+    assert momlint.check(tmp_path / "envs").verdict.status.value == "proved"
+
+
 @pytest.mark.parametrize(
     ("guide", "name", "old", "new", "status", "code"),
     [
