@@ -3,6 +3,10 @@
 A resource with ``count = var.enabled ? 1 : 0`` may or may not exist. Its *doubt* is the name of the unknown value, here
 ``var.enabled``, and its guard is the Boolean condition on that value. An empty doubt means that the resource always
 exists.
+
+A policy counts for a link if it exists whenever the link or its destination does. If a condition chooses between
+policies or keys, all branches must give the same result. Links between two unknown collections are checked only for
+equal keys.
 """
 
 from __future__ import annotations

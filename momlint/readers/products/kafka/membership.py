@@ -1,4 +1,7 @@
-"""Groups Kafka servers into clusters, names the clusters, and finds those that the mirrors use."""
+"""Groups Kafka servers into clusters, names the clusters, and finds those that the mirrors use.
+
+A mirror does not attach to a cluster in another project that also runs other brokers or mirrors.
+"""
 
 from __future__ import annotations
 

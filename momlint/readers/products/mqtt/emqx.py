@@ -2,6 +2,9 @@
 
 `read_settings` reports the settings that are not modelled. `storage_of` reads which sessions and bridge backlogs the
 broker writes to disk.
+
+From EMQX 5, no bridge's buffer survives a restart. ``volatile_offload`` uses the disk, but discards its files at the
+start.
 """
 
 from __future__ import annotations

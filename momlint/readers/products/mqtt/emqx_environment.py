@@ -1,6 +1,8 @@
 """Converts the ``EMQX_*`` variables of a container to the highest layer of EMQX's configuration.
 
 In EMQX 4, the ``EMQX_BRIDGE__MQTT__*`` variables become settings of the bridge plugin.
+
+The settings of two bridges whose names differ only in case are merged, although EMQX keeps them apart.
 """
 
 from __future__ import annotations

@@ -8,6 +8,8 @@
 `HopFacts` records what decides whether a bridge can connect and log in: the broker's listeners and users, the
 connection of each bridge, and the need for the bridge plugin. `storage_of` reads where the broker keeps its offline
 messages and the queues of its bridges.
+
+Each matching topic line counts as one copy of a message. VerneMQ can send more.
 """
 
 from __future__ import annotations

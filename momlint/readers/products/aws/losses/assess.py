@@ -1,4 +1,8 @@
-"""Applies every kind of assessment to the links of a deployment."""
+"""Applies every kind of assessment to the links of a deployment.
+
+An unknown setting gives no finding, and an imported bucket is not checked. Regions are compared only if one root module
+states both. Repeated ids of Lambda permissions are not checked.
+"""
 
 from __future__ import annotations
 

@@ -3,6 +3,8 @@
 `member_addresses` tells the resolver what the servers dial. `check_cluster` then checks their ids,
 their connections to the controllers or to ZooKeeper, and those between the brokers. It reports only the first kind of
 fault, and nothing if a server already refuses its own settings.
+
+Addresses are checked only in Docker and Kubernetes, and only for the first pod of a StatefulSet.
 """
 
 from __future__ import annotations

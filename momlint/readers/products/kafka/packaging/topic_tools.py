@@ -1,4 +1,8 @@
-"""Translates the commands of ``kafka-topics``, ``kafka-configs`` and ``kafka-acls`` that change a topic or an ACL."""
+"""Translates the commands of ``kafka-topics``, ``kafka-configs`` and ``kafka-acls`` that change a topic or an ACL.
+
+``--topic`` is read as a name, although ``--alter`` and ``--delete`` accept a pattern. If a command may not run, or its
+address is unknown, its topic is unknown in the nearby clusters. If the name is unknown, so are all undeclared topics.
+"""
 
 from __future__ import annotations
 

@@ -9,6 +9,8 @@ link connects, or a static shovel.
 unless a policy mirrors it before RabbitMQ 4.0. A quorum queue or a stream has the number that its arguments, its
 policies or the node's defaults request, up to the size of the cluster. `Replicator.store` describes each queue as a
 `Store` for the cluster checks.
+
+The model omits one risk: a node that is killed just after it has declared a quorum queue can lose the only replica.
 """
 
 from __future__ import annotations

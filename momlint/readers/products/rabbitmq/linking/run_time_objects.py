@@ -1,4 +1,7 @@
-"""Applies policies to the exchanges and queues that a virtual host does not declare, but that its links use."""
+"""Applies policies to the exchanges and queues that a virtual host does not declare, but that its links use.
+
+No policy is applied to the exchange that a federation link creates upstream.
+"""
 
 from __future__ import annotations
 

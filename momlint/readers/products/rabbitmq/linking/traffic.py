@@ -14,6 +14,9 @@
 marks routes that share the messages of one queue, so that each message takes only one of them. A queue that nothing
 consumes dead-letters every message if it has a TTL or a length limit of 0. Any other queue with a dead-letter exchange
 may dead-letter a message, but need not.
+
+A queue without limits that a link consumes dead-letters nothing, because a link rejects no message. This assumes that
+publishers set no expiry. A shovel that returns rejected messages to their queue in one virtual host is not followed.
 """
 
 from __future__ import annotations
