@@ -2,6 +2,8 @@
 
 Each product reads the commands with its own `DocumentReader`. `find_in_input` reports the documents that no product has
 read.
+
+Deletions in a document are ignored, and steps that only its prose describes are missed.
 """
 
 from __future__ import annotations

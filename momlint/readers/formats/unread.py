@@ -5,6 +5,8 @@ match becomes a gap, so that momlint claims no proof for an incomplete topology.
 
 The products declare most signatures. `all_signatures` adds those of no single product: edits of config files and the
 packaging of brokers. `leftovers` searches the parts of a file that its reader did not use.
+
+The search can miss unusual spellings.
 """
 
 from __future__ import annotations

@@ -2,6 +2,9 @@
 
 It searches the text of Ansible, Terraform, Nomad and Quadlet files, of Compose files that cannot be parsed, and of the
 commands in scripts, Makefiles and systemd units. Documents, comments and printed text name no workload.
+
+The search misses an image that is assembled from several variables, or that another file holds in a variable whose name
+does not end in ``image``. The services of CI workflows and the packages of an operating system are no workloads.
 """
 
 from __future__ import annotations

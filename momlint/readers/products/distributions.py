@@ -1,4 +1,8 @@
-"""Lists the ways in which brokers ship. Every packaging format identifies products by this table."""
+"""Lists the ways in which brokers ship. Every packaging format identifies products by this table.
+
+For the stock NanoMQ, ActiveMQ and Artemis images, the table has the ports but not what each serves. The latest ActiveMQ
+releases open only port 61616, but a client of their former AMQP or MQTT port gets no finding.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,10 @@
 
 `DeployedNames` adds what the deployments show about a mention: its client, its direction and its brokers. Names and
 mentions have indexes, so that a change which renames something in every file takes linear time.
+
+The rule reports nothing if all mentions publish or all subscribe, or if a mention is only added, removed or moved into
+a constant. It does not compare services that use different brokers, Compose files with Kubernetes manifests, or
+different environments. With ``--changed``, an edit of code selects no deployment, so no requirement makes it an error.
 """
 
 from __future__ import annotations

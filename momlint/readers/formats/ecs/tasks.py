@@ -2,6 +2,9 @@
 
 Each container definition becomes a service. It gets the names that Cloud Map, Service Connect, load balancers and Route
 53 give to its ECS service. `with_storage` works out what it keeps when its task is replaced.
+
+A service's names lead to its first replica. An ECR image is not associated with a Dockerfile, so if all brokers run
+such images, the repository's configuration files are checked on their own.
 """
 
 from __future__ import annotations

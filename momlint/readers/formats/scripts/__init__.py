@@ -10,6 +10,10 @@ The evaluation makes these assumptions, besides those in the manual:
 - ``sed`` can enable the commented settings of ``eclipse-mosquitto`` 1.6 and 2.0. With other tags, such an edit is a
   gap.
 - Outside Bash, ``echo`` interprets backslash escapes.
+
+It also assumes the following. A standalone script starts in its own folder. In a container, a condition treats a
+variable that the repository does not set as empty. A program that is not in the repository creates no links, unless its
+arguments show one. If only one subcommand of a script creates links, it runs.
 """
 
 from __future__ import annotations

@@ -2,6 +2,9 @@
 
 These are the functions themselves, and their roles, aliases and destinations. `FunctionEvents` generates the resources
 and permissions of a function's events.
+
+The framework omits two grants. The dead-letter queue of ``eventBridge`` gets no policy. For ``onError``, the role gets
+only ``sns:Publish``, and only if the ARN is a string.
 """
 
 from __future__ import annotations

@@ -9,6 +9,10 @@ Two checks concern the whole network:
 - `check_duplicates` finds the connectors that send a topic to the same broker more than once. Each network subscription
   receives its own copy. A broker merges the subscriptions that it creates for one remote subscriber, but not those for
   static destinations.
+
+In normal operation, each subscriber of a requirement must get its messages even if no other subscriber is connected.
+The checks of failures, ``trace`` and ``why`` assume that all are connected, and count a static topic as a consumer at
+the near end of its connector. ``trace`` and ``diff`` show one copy for parallel connectors.
 """
 
 from __future__ import annotations

@@ -2,6 +2,9 @@
 
 A queue policy moves a message, and a mirror target drops one that it has seen. As in a cluster, each broker therefore
 gets a direct link to every broker that its messages can reach, and connected links form one split-horizon group.
+
+The failure analysis treats such a group as one connection. It does not analyse the restart of a broker on a path of
+several mirrors or queue policies.
 """
 
 from __future__ import annotations

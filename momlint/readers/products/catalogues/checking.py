@@ -11,6 +11,10 @@ secret.
             ("listeners", "advertised.listeners"), _unbound_listener, "add the listener to `{0}`", since=(3, 0)
         ),
     )
+
+A release between two of the catalogue gets a finding only if both refuse the setting. Without a version, an unknown
+name counts only if it is one typing error from a known one. For a series outside the catalogue, an invalid value is
+only a warning.
 """
 
 from __future__ import annotations

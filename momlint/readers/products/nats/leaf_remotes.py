@@ -12,6 +12,9 @@ unless one of these holds:
 - A server may fail, and the servers of a leaf cluster do not all know the same hubs.
 
 ``trace`` and ``view`` then show a whole leaf cluster at the first hub of its first server.
+
+momlint assumes that a remote lists a server under the address that the server advertises. Otherwise the leaf node
+learns that server again, and ``no_randomize`` no longer decides the order within its cluster.
 """
 
 from __future__ import annotations

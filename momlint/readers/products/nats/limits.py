@@ -6,6 +6,8 @@ that of the account. No version checks the messages from routes and gateways.
 A hub limits its leaf nodes with ``min_version``, and with ``max_leafnodes: 0`` in an account. Each limit becomes a
 named `Feature` of the hub, and each remote needs the features that apply to it. The checks that all products share
 report a connection whose need is not met.
+
+The comparison of ``max_payload`` between leaf nodes ignores subject filters.
 """
 
 from __future__ import annotations

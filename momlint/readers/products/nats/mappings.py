@@ -3,6 +3,8 @@
 A server maps the messages of its clients and leaf nodes, but not those of routes, gateways or imports. The model can
 rename only on links, so it renames on incoming leaf links and on all outgoing links. This is exact if no mapping
 matches a mapped or imported subject, and if all servers of a mesh have the same mappings.
+
+``trace`` shows a mapped message under its original subject at the server that publishes it.
 """
 
 from __future__ import annotations

@@ -12,6 +12,9 @@ passes a message from a gateway on to its routes.
 A server dials one of the addresses behind a name, and stays connected to it. A server introduces only the servers that
 it is connected with. Consider a division of the cluster into two sides. The sides can stay apart if each route has a
 server to reach on its own side.
+
+momlint assumes that a repaired link reconnects. A server retries a discovered route or gateway only ``connect_retries``
+times.
 """
 
 from __future__ import annotations

@@ -2,6 +2,9 @@
 
 The processors between them may drop a message or change its path. `terminal_durability` decides whether the messages of
 an input or an output survive an outage.
+
+``inspect``, ``trace``, ``view`` and ``import`` show a route with such a processor as if it passed everything. What a
+processor such as ``http`` causes elsewhere is not checked.
 """
 
 from __future__ import annotations

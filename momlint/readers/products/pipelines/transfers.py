@@ -2,6 +2,9 @@
 
 A transfer is a route whose ends other products resolve to topics. A server is identified by the id of a known broker,
 or by the (host, port) of an external one. A place is the project or folder of a pipeline.
+
+A JetStream input is assumed to get its subject as it is published. Stream sources, mirrors and subject transforms are
+not followed for it.
 """
 
 from __future__ import annotations

@@ -9,6 +9,9 @@ link of a broker leads.
 
 A router can split an address into numbered phases, such as the parts before and after a waypoint. Each phase is a topic
 of the node.
+
+An external broker is assumed to offer a message under the name that it was sent to, or as ``NAME::QUEUE``. Identical
+inward auto links from it are assumed to share a queue.
 """
 
 from __future__ import annotations

@@ -1,6 +1,8 @@
 """Finds the scripts and Makefiles near a manifest, and evaluates them without running anything.
 
 `recipes` extracts the shell code of a Makefile. Each character keeps its location.
+
+The search covers the manifest's folder, three folders above it, and their `_SUBFOLDERS`.
 """
 
 from __future__ import annotations

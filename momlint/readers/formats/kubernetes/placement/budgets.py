@@ -1,4 +1,7 @@
-"""Reads the PodDisruptionBudgets that select the pods of brokers, and counts the evictions that each allows."""
+"""Reads the PodDisruptionBudgets that select the pods of brokers, and counts the evictions that each allows.
+
+A budget in a separate JSON file is found only if a kustomization lists it.
+"""
 
 from __future__ import annotations
 

@@ -4,6 +4,9 @@
 
 The meta group is not among the stores. Without it, clients can create no stream or consumer, but streams still store
 messages, elect leaders and copy from each other (confirmed on 2.9.10 and 2.15.1).
+
+A restart counts as safe if another server has a replica. On 2.9.10, a stream with two replicas can still lose its
+messages in rare cases, when one server returns without its folder. The placement ignores memory and disk limits.
 """
 
 from __future__ import annotations

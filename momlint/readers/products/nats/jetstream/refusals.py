@@ -6,6 +6,9 @@
 
 `AcceptedStreams` indexes the streams that an account has accepted, so that a new stream is not compared with each of
 them.
+
+A stream is compared with its servers only if their whole configuration was read. The check can miss a small excess of
+storage, and some cycles of sources.
 """
 
 from __future__ import annotations
