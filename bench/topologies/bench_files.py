@@ -24,10 +24,10 @@ from bench.topologies.trees import LINK_KINDS, tree_design
 _WITHOUT_CHECK = """\
 import sys
 from momlint.cli import main
-from momlint.cli.converting import compose
+from momlint.cli.converting import folders
 from momlint.findings import Report
-from momlint.tools.compose.confirming import Confirmation
-compose.check_files = lambda *arguments, **options: Confirmation(Report(), {})
+from momlint.tools.folders.confirming import Confirmation
+folders.check_files = lambda *arguments, **options: Confirmation(Report(), {})
 sys.exit(main(sys.argv[1:]))
 """
 _STANDBY = 'alternatives: {"hub-{r}-a": ["hub-{r}-b"]}'

@@ -1,4 +1,4 @@
-"""Decides what to report about a design and a folder that ``render --to compose`` has written from it.
+"""Decides what to report about a design and a folder that ``render`` has written from it.
 
 1. The faults of the design alone come first, because ``render`` refuses such a design.
 2. If the design has changed since the last ``render``, the differences are no mistakes. One error says to run it.
@@ -68,7 +68,7 @@ def _shows_changed_design(compared: FileResult, listed: FileList, folder: str, o
 
 def _outdated(document: Loader, listed: FileList, folder: str, *, is_named: bool) -> Problem:
     source, tree = document.loaded.documents[0]
-    words = ["momlint", "render", path_argument(source.file), "--to", "compose", "-o", path_argument(folder)]
+    words = ["momlint", "render", path_argument(source.file), "--to", listed.target, "-o", path_argument(folder)]
     if is_named:
         words += "--topology", listed.topology
     relative = os.path.relpath(folder, os.path.dirname(source.file) or os.curdir).replace(os.sep, "/")

@@ -1,4 +1,4 @@
-"""Defines the list that ``render --to compose`` keeps in the folder of a design's files.
+"""Defines the list that ``render`` keeps in the folder of a design's files.
 
 The list names the written files, and records the *items* of the running brokers. An item is one thing that outlasts a
 run of ``render``, such as a volume, a stream or a login:
@@ -18,6 +18,14 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, fields
 from typing import Any, Final, NamedTuple, TypeAlias
 
+#: The values of ``--to`` that write a folder.
+COMPOSE: Final = "compose"
+STRIMZI: Final = "strimzi"
+TARGETS: Final = (COMPOSE, STRIMZI)
+#: A Strimzi folder has `KUSTOMIZATION` in ``base/SITE`` and in ``overlays/SITE``.
+KUSTOMIZATION: Final = "kustomization.yaml"
+BASES: Final = "base"
+OVERLAYS: Final = "overlays"
 COMPOSE_FILE: Final = "compose.yaml"
 LIST_FILE: Final = "momlint-files.json"
 #: The script of the job that waits for the links of Mosquitto and NATS.
@@ -43,6 +51,8 @@ class InvalidList(Exception):
 class FileList:
     """What the last run wrote. A digest is the SHA-256 of a file, and all paths are relative to the folder."""
 
+    #: One of `TARGETS`. The list of a Compose project omits it.
+    target: str = COMPOSE
     #: The path of the topology file.
     design: str = ""
     #: The name of the topology in that file, and that of the Compose project.
@@ -69,6 +79,8 @@ class FileList:
         content = {"version": LIST_VERSION, **{key.name: getattr(self, key.name) for key in fields(self)}}
         if not self.earlier_files:
             del content["earlier_files"]
+        if self.target == COMPOSE:
+            del content["target"]
         return json.dumps(content, indent=2).encode() + b"\n"
 
     def is_unedited(self, path: str, content: bytes) -> bool:
@@ -96,6 +108,16 @@ class WrittenFolder(NamedTuple):
         return posixpath.normpath(posixpath.join(self.folder, LIST_FILE))
 
 
+def folder_started_by(file: str) -> str | None:
+    """Return the folder that would have the list, if a file has the path of a Compose file, a base or an overlay."""
+    *parents, name = file.split("/")
+    if name == KUSTOMIZATION and parents[-2:-1] in ([BASES], [OVERLAYS]):
+        return "/".join(parents[:-2]) or "."
+    if name == COMPOSE_FILE:
+        return posixpath.dirname(file) or "."
+    return None
+
+
 def digest(content: bytes) -> str:
     """Return the digest that the list has for a file."""
     return hashlib.sha256(content).hexdigest()
@@ -117,6 +139,8 @@ def read_list(data: bytes) -> FileList:
         listed = TypeAdapter(FileList).validate_python(content)
     except ValidationError as error:
         raise InvalidList(f"its `{error.errors()[0]['loc'][0]}` is not valid") from error
+    if listed.target not in TARGETS:
+        raise InvalidList("its `target` is not valid")
     if version == LIST_VERSION and not listed.plan:
         raise InvalidList("it has no `plan`")
     for path in (*listed.files, *listed.earlier_files):

@@ -23,7 +23,7 @@ from momlint.checking.units import changed_paths, files_of, units_of
 from momlint.findings import Position, Problem, Severity, Span, Summary
 from momlint.findings.verdict import Property
 from momlint.model.units import Deployment, Unit, has_brokers
-from momlint.model.written_files import COMPOSE_FILE, WrittenFolder
+from momlint.model.written_files import COMPOSE, COMPOSE_FILE, WrittenFolder
 from momlint.readers.inputs.discovery import discover
 from momlint.readers.inputs.kinds import IGNORED, TOPOLOGY, is_closed_link, packaging_kind
 from momlint.readers.interface import written_folders
@@ -40,7 +40,6 @@ if TYPE_CHECKING:
 
 
 _START = Span(Position(1, 1), Position(1, 1))
-_RENDER = "`momlint render --to compose`"
 
 
 class Inputs:
@@ -299,12 +298,14 @@ def uncompared_results(
 
 def _problem_of(written: WrittenFolder) -> Problem:
     if written.fault:
-        help_ = "restore the list from Git; if it has the markers of a merge, keep either side and run " + _RENDER
+        help_ = "restore the list from Git; if it has the markers of a merge, keep either side and run `momlint render`"
         return Problem("MOM856", _START, phrase("unusable-list", why=written.fault), help_, severity=Severity.ERROR)
-    design = written.listed.design
+    design, target = written.listed.design, written.listed.target
+    render = f"`momlint render --to {target}`"
     if written.design:
-        help_ = f"correct any mistake in the design or in `{COMPOSE_FILE}`; {_RENDER} restores a deleted file"
+        files = f"`{COMPOSE_FILE}`" if target == COMPOSE else "the overlays"
+        help_ = f"correct any mistake in the design or in {files}; {render} restores a deleted file"
         message = phrase("written-files-not-compared", design=design)
         return Problem("MOM856", _START, message, help_, severity=Severity.ERROR)
-    help_ = f"if the design has moved, run {_RENDER} with its new path; if it is obsolete, delete this list"
+    help_ = f"if the design has moved, run {render} with its new path; if it is obsolete, delete this list"
     return Problem("MOM856", _START, phrase("design-is-missing", design=design), help_)

@@ -148,11 +148,12 @@ def import_(
 def render(
     reading: ReadingOptions,
     to: Annotated[
-        str, typer.Option(**word_completion("compose|smv|smt2|graphml|cub|yaml"), help="The output language.")
+        str, typer.Option(**word_completion("compose|strimzi|smv|smt2|graphml|cub|yaml"), help="The output language.")
     ],
     path: TopologyPath = ".",
     allow_loss: Annotated[
-        bool, typer.Option("--allow-loss", help="For compose, accept a change that can discard stored messages.")
+        bool,
+        typer.Option("--allow-loss", help="For compose and strimzi, accept a change that can discard stored messages."),
     ] = False,
     model: Annotated[
         str | None,
@@ -178,6 +179,7 @@ def render(
     """Write the brokers' files for a design, or export a topology for a solver or a graph tool.
 
     compose proves a Kafka, Mosquitto, NATS or RabbitMQ design, and writes a Compose project to the folder of -o.
+    strimzi does the same for a Kafka design, and writes Kubernetes resources for the Strimzi operator.
 
     smv and smt2 encode whether every required message arrives in every failure scenario. smv also includes the
     topology's specifications. graphml lists brokers and links, and `momlint import` can read it back. cub describes

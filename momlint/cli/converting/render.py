@@ -1,6 +1,6 @@
 """Implements ``momlint render``: exports a topology for a solver, a model checker or a graph tool.
 
-`momlint.cli.converting.compose` implements ``--to compose``.
+`momlint.cli.converting.folders` implements ``--to compose`` and ``--to strimzi``.
 
 The models ``smv`` and ``smt2`` cover different parts of a topology. Both include ``max_hops``. With ``after_failure:
 heal``, a hop budget also adds the failures that ``tolerate`` covers as scenarios. ``render`` names the requirements
@@ -41,6 +41,7 @@ from momlint.findings.masking import mask
 from momlint.model.topology.export import masked_topology
 from momlint.model.topology.service_levels import has_service_levels
 from momlint.model.topology.uplinks import needs_each_uplink
+from momlint.model.written_files import TARGETS
 from momlint.run import settings
 from momlint.run.options import ReadingOptions
 
@@ -50,7 +51,7 @@ if TYPE_CHECKING:
 
 
 #: The output languages. ``cub`` (Cubicle) describes publish/subscribe clients.
-LANGUAGES = ("smv", "smt2", "graphml", "cub", "yaml", "compose")
+LANGUAGES = ("smv", "smt2", "graphml", "cub", "yaml", *TARGETS)
 #: The SMV models. The first is the default.
 MODELS = ("walk", "takeover", "addresses")
 _CUT_NOTE = "A route without a working path fails in this model, even if you ignore MOM506."
@@ -84,11 +85,16 @@ def render(arguments: RenderArguments) -> int:
     if arguments.model is not None:
         settings.choice("--model", arguments.model, MODELS)
     _reject_unused_options(arguments)
-    if arguments.to == "compose":
-        from momlint.cli.converting.compose import render_compose
+    if arguments.to in TARGETS:
+        from momlint.cli.converting.folders import render_folder
 
-        return render_compose(
-            arguments.path, arguments.topology, arguments.output, arguments.reading, allows_loss=arguments.allow_loss
+        return render_folder(
+            arguments.to,
+            arguments.path,
+            arguments.topology,
+            arguments.output,
+            arguments.reading,
+            allows_loss=arguments.allow_loss,
         )
     section = "pubsub" if arguments.to == "cub" else "brokers"
     outputs = [("--output", arguments.output)]
@@ -125,9 +131,9 @@ def _reject_unused_options(arguments: RenderArguments) -> None:
     model = arguments.model or MODELS[0]
     where = f"--to {arguments.to}" + (f" --model {model}" if smv else "")
     effect = {
-        "--allow-loss": (arguments.allow_loss, arguments.to == "compose"),
+        "--allow-loss": (arguments.allow_loss, arguments.to in TARGETS),
         "--dest": (arguments.dest is not None, arguments.to == "smt2"),
-        "--force": (arguments.force, arguments.to != "compose"),
+        "--force": (arguments.force, arguments.to not in TARGETS),
         "--model": (arguments.model is not None, smv),
         "--all-pairs": (arguments.all_pairs, smv and model != "takeover"),
         "--literal": (arguments.literal, smv and model != "addresses"),

@@ -47,7 +47,7 @@ from momlint.findings.masking import mask_lines
 from momlint.model.opened import Opened, without_included
 from momlint.model.topology import LoadedTopology, Topic
 from momlint.model.units import Unit, file_count
-from momlint.model.written_files import COMPOSE_FILE, LIST_FILE
+from momlint.model.written_files import LIST_FILE, folder_started_by
 from momlint.readers.inputs.discovery.discover import kind_on_disk
 from momlint.readers.inputs.kinds import TOPOLOGY
 from momlint.source import Source
@@ -332,7 +332,7 @@ class DroppedChecks:
         """Yield each written folder that stays, but loses the list which makes `check` compare it with its design."""
         for file in sorted(self._texts.edited.deleted.intersection(edited)):
             folder, name = posixpath.split(file)
-            if name == LIST_FILE and posixpath.join(folder, COMPOSE_FILE) in self._used:
+            if name == LIST_FILE and (folder or ".") in map(folder_started_by, self._used):
                 yield _weakening(phrase("list-dropped", folder=folder or "."), EntrySpan(file, FILE_START, is_old=True))
 
     def of_settings(self, settings_files: Sequence[str], paths: Sequence[str]) -> Iterator[Weakening]:

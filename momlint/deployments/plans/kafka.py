@@ -30,7 +30,8 @@ from momlint.plan.kafka.records import PlannedCluster, PlannedFlow, PlannedTopic
 from momlint.plan.kafka.topics import Retention, TopicKey, default_retention, duration, removed_keys
 
 
-def _named(change: Difference) -> str:
+def named(change: Difference) -> str:
+    """Return the words for a topic, or for all those of a cluster."""
     cluster, _, name = change.name.partition("/")
     return f"`{name}` at `{cluster}`" if name else f"the topics of `{cluster}`"
 
@@ -43,7 +44,7 @@ def _store(change: Difference) -> StoreName:
 def _other_retention(change: Difference) -> Outcome:
     if duration(change.new["retention"]) >= duration(change.old["retention"]):
         return JOB
-    reason = f"the retention of {_named(change)} gets shorter, so Kafka deletes the older records"
+    reason = f"the retention of {named(change)} gets shorter, so Kafka deletes the older records"
     # The item of the cluster stands for the topics that have its retention.
     is_inherited = change.old.get("retention_from") == change.new.get("retention_from") == "brokers"
     return Outcome(Effect.LOSS, reason, store=None if is_inherited else _store(change))
@@ -53,7 +54,7 @@ def _other_size(change: Difference) -> Outcome:
     old, new = (duration(values.get("size", -1)) for values in (change.old, change.new))
     if new >= old:
         return JOB
-    reason = f"{_named(change)} gets a lower `{RETENTION_SIZE}`, so Kafka deletes the older records"
+    reason = f"{named(change)} gets a lower `{RETENTION_SIZE}`, so Kafka deletes the older records"
     return Outcome(Effect.LOSS, reason, store=_store(change))
 
 
@@ -61,7 +62,7 @@ def _other_cleanup(change: Difference) -> Outcome:
     old, new = (values.get("cleanup", KEEPING_DEFAULTS[CLEANUP]) for values in (change.old, change.new))
     if old == new:
         return JOB
-    reason = f"the `{CLEANUP}` of {_named(change)} changes from `{old}` to `{new}`, so Kafka may delete records"
+    reason = f"the `{CLEANUP}` of {named(change)} changes from `{old}` to `{new}`, so Kafka may delete records"
     return Outcome(Effect.LOSS, reason, store=_store(change))
 
 
@@ -69,13 +70,14 @@ def _other_partitions(change: Difference) -> Outcome:
     most = change.old["partitions"]
     if change.new["partitions"] >= most:
         return JOB
-    reason = f"{_named(change)} has {most} partitions, and Kafka cannot remove one"
+    reason = f"{named(change)} has {most} partitions, and Kafka cannot remove one"
     return Outcome(Effect.REFUSED, reason, f"write `partitions: {most}`, or give the topic a new name", _store(change))
 
 
-def _other_role(change: Difference) -> Outcome:
+def other_role(change: Difference, way: str = NEW_FOLDER) -> Outcome:
+    """Refuse a server that gains or loses the role ``broker``. `way` is the advice that always holds."""
     role = "would lose the replicas that it holds" if change.old["is_broker"] else "has started as a controller only"
-    advice = f"restore its `roles` and add a further server, or {NEW_FOLDER}"
+    advice = f"restore its `roles` and add a further server, or {way}"
     return Outcome(Effect.REFUSED, f"`{change.name}` {role}", advice)
 
 
@@ -84,11 +86,12 @@ def _other_cluster(change: Difference) -> Outcome:
     return Outcome(Effect.REFUSED, reason, f"restore that name, give the server another host name, or {NEW_FOLDER}")
 
 
-def _other_voters(change: Difference) -> Outcome:
+def other_voters(change: Difference, way: str = NEW_FOLDER) -> Outcome:
+    """Refuse other controllers. `way` is the advice that always holds."""
     gone = [host for host in change.old["voters"] if host not in change.new["voters"]]
     reason = f"the controllers of `{change.name}` cannot change, because new ones could replace its metadata"
     advice = f"keep {listed(gone)} with the role `controller`" if gone else "give each further server the role `broker`"
-    return Outcome(Effect.REFUSED, reason, f"{advice}, or {NEW_FOLDER}")
+    return Outcome(Effect.REFUSED, reason, f"{advice}, or {way}")
 
 
 def _other_policy(change: Difference) -> Outcome:
@@ -98,7 +101,7 @@ def _other_policy(change: Difference) -> Outcome:
     return Outcome(Effect.NOTHING, f"{reason[0].upper()}{reason[1:]}.")
 
 
-def _other_relayed_topics(change: Difference) -> Outcome:
+def other_relayed_topics(change: Difference) -> Outcome:
     """Return a loss if a flow leaves records behind on their way. A new route copies only what its start has."""
     kept = set(change.new.get("relays", ()))
     dropped = (old for old in change.old["relays"] if old not in kept)
@@ -120,19 +123,19 @@ _TOPIC_FIELDS: Final[Mapping[str, Rule]] = {
     "cleanup": _other_cleanup,
     "removed": NOTHING,
 }
-_SERVER_FIELDS: Final[Mapping[str, Rule]] = {"cluster": _other_cluster, "is_broker": _other_role, "rack": JOB}
+_SERVER_FIELDS: Final[Mapping[str, Rule]] = {"cluster": _other_cluster, "is_broker": other_role, "rack": JOB}
 _FLOW_FIELDS: Final[Mapping[str, Rule]] = {
     "keeps_names": _other_policy,
     "is_durable": NOTHING,
-    "relays": _other_relayed_topics,
+    "relays": other_relayed_topics,
 }
 # The items of services and volumes cover a server or a flow that comes or goes. A topic stays with its records.
 CLUSTER: Final = Kind(
-    records.CLUSTER, "brokers", NOTHING, NOTHING, {"voters": _other_voters, "retention": _other_retention}
+    records.CLUSTER, "brokers", NOTHING, NOTHING, {"voters": other_voters, "retention": _other_retention}
 )
 SERVER: Final = Kind(records.SERVER, "brokers", NOTHING, NOTHING, _SERVER_FIELDS)
 TOPIC: Final = Kind(records.TOPIC, "topics", JOB, NOTHING, _TOPIC_FIELDS)
-FLOW: Final = Kind(records.FLOW, "links", NOTHING, _other_relayed_topics, _FLOW_FIELDS)
+FLOW: Final = Kind(records.FLOW, "links", NOTHING, other_relayed_topics, _FLOW_FIELDS)
 #: An ACL follows from a topic or a flow. The job revokes a retired one.
 ACL: Final = Kind(records.ACL, "links", NOTHING, NOTHING)
 KINDS: Final = (CLUSTER, SERVER, TOPIC, FLOW, ACL)

@@ -12,6 +12,9 @@ The servers and the operator are super users, and need no ACL. For a flow from `
 
 An ACL has a name or a prefix, and a denial wins. A filter such as ``*.eu`` therefore gets every topic, with a denial of
 each planned topic that the flow does not carry.
+
+An operator keeps all the ACLs of a login in one object of limited size. With `has_operator`, the applications therefore
+may change no topic at all, which needs no denial for each planned one.
 """
 
 from __future__ import annotations
@@ -68,6 +71,7 @@ _READ: Final = ("Read", "DescribeConfigs")
 #: MirrorMaker creates a mirror, and gives it the partitions and the settings of its source.
 _WRITE: Final = ("Write", "Create", "Alter", "AlterConfigs")
 _SHARE: Final = ("Read", "Write", "Create", "DescribeConfigs")
+_USE: Final = ("Read", "Write", "Create", "Describe", "DescribeConfigs")
 _CHANGE: Final = ("Delete", "Alter", "AlterConfigs")
 _INTERNAL_TOPICS: Final = ("__consumer_offsets", "__transaction_state", "__share_group_state")
 _NAME: Final = re.compile(r"[A-Za-z0-9._-]+")
@@ -131,7 +135,11 @@ def flow_login(flow: PlannedFlow) -> Login:
 
 
 def planned_acls(
-    clusters: Iterable[PlannedCluster], flows: Iterable[PlannedFlow], mirrors: MirroredNames
+    clusters: Iterable[PlannedCluster],
+    flows: Iterable[PlannedFlow],
+    mirrors: MirroredNames,
+    *,
+    has_operator: bool = False,
 ) -> dict[str, list[Acl]]:
     """Return the ACLs of each cluster, by its name."""
     outgoing: dict[str, list[PlannedFlow]] = defaultdict(list)
@@ -139,11 +147,19 @@ def planned_acls(
     for flow in flows:
         outgoing[flow.source.name].append(flow)
         incoming[flow.target.name].append(flow)
-    return {own.name: [*_acls_of(own, outgoing[own.name], incoming[own.name], mirrors)] for own in clusters}
+    return {
+        own.name: [*_acls_of(own, outgoing[own.name], incoming[own.name], mirrors, has_operator=has_operator)]
+        for own in clusters
+    }
 
 
 def _acls_of(
-    cluster: PlannedCluster, outgoing: Sequence[PlannedFlow], incoming: Sequence[PlannedFlow], mirrors: MirroredNames
+    cluster: PlannedCluster,
+    outgoing: Sequence[PlannedFlow],
+    incoming: Sequence[PlannedFlow],
+    mirrors: MirroredNames,
+    *,
+    has_operator: bool,
 ) -> Iterator[Acl]:
     application = application_login(cluster.name)
     of_flows = [acl for flow in outgoing for acl in _at_source(flow, mirrors)]
@@ -151,7 +167,9 @@ def _acls_of(
     #: The one login that may use each internal topic or group. Those of Kafka itself have none.
     owners: dict[Resource, Login | None] = {Resource("topic", name): None for name in _INTERNAL_TOPICS}
     owners |= {_offset_syncs(flow): flow_login(flow) for flow in outgoing}
-    owners |= {resource: flow_login(flow) for flow in incoming for resource in _worker_state(flow)}
+    owners |= {
+        resource: flow_login(flow) for flow in incoming for resource in _worker_state(flow, has_operator=has_operator)
+    }
     wide = [acl for acl in of_flows if acl.allows and acl.resource.kind == "topic" and not _is_name(acl.resource)]
     for resource, owner in owners.items():
         reason = "Only Kafka uses its internal topics." if owner is None else "Only a flow uses its own state."
@@ -160,19 +178,23 @@ def _acls_of(
             yield from _acls(login, _ALL, [resource], reason, allows=False)
         if owner is not None:
             yield from _acls(owner, _ALL, [resource], reason)
-    planned = [resource for name in cluster.topics for resource in _enclosing(name)]
-    planned += (resource for flow in incoming for resource in _reports(flow))
-    reason = "Applications cannot delete or change a planned topic."
-    yield from _acls(application, _CHANGE, _without_included(planned), reason, allows=False)
+    everything = [Resource("group", "*"), Resource("transactional-id", "*")]
+    if has_operator:
+        yield from _acls(application, _USE, [Resource("topic", "*")], "Applications cannot delete or change a topic.")
+    else:
+        planned = [resource for name in cluster.topics for resource in _enclosing(name)]
+        planned += (resource for flow in incoming for resource in _reports(flow))
+        reason = "Applications cannot delete or change a planned topic."
+        yield from _acls(application, _CHANGE, _without_included(planned), reason, allows=False)
+        everything.insert(0, Resource("topic", "*"))
     yield from of_flows
-    everything = [Resource("topic", "*"), Resource("group", "*"), Resource("transactional-id", "*")]
     yield from _acls(application, _ALL, everything, "Applications may do everything that is not denied.")
 
 
 def _at_source(flow: PlannedFlow, mirrors: MirroredNames) -> Iterator[Acl]:
     login, readable = flow_login(flow), _carried(flow, mirrors)
     withheld = [each.written for each in flow.denied]
-    withheld += (name for name in flow.source.topics if not _may_carry(flow, name, mirrors))
+    withheld += (name for name in flow.source.topics if not may_carry(flow, name, mirrors))
     denied = [
         resource
         for text in withheld
@@ -203,11 +225,12 @@ def _carried(flow: PlannedFlow, mirrors: MirroredNames) -> list[Resource]:
     """Return resources with all the topics that a flow carries. MirrorMaker copies heartbeats past its filters."""
     texts = [each.written for each in flow.allowed] or ["*"]
     heartbeats = (name for name in flow.source.topics if name.endswith(HEARTBEATS))
-    texts += (name for name in heartbeats if _may_carry(flow, name, mirrors))
+    texts += (name for name in heartbeats if may_carry(flow, name, mirrors))
     return _without_included(resource for text in texts for resource in _enclosing(text))
 
 
-def _may_carry(flow: PlannedFlow, name: str, mirrors: MirroredNames) -> bool:
+def may_carry(flow: PlannedFlow, name: str, mirrors: MirroredNames) -> bool:
+    """Return whether a flow may carry a topic of its source."""
     return any(mirrors.may_carry(link, name) for link in flow.link_numbers)
 
 
@@ -215,13 +238,11 @@ def _offset_syncs(flow: PlannedFlow) -> Resource:
     return Resource("topic", flow.offset_syncs_topic)
 
 
-def _worker_state(flow: PlannedFlow) -> list[Resource]:
+def _worker_state(flow: PlannedFlow, *, has_operator: bool) -> list[Resource]:
     topics = [Resource("topic", name) for name in flow.worker_topics]
-    return [
-        *topics,
-        Resource("topic", flow.config_topics_prefix, is_prefix=True),
-        Resource("group", f"{flow.source.name}-mm2"),
-    ]
+    # An operator replaces the workers one by one, so each version of a flow needs its own group.
+    group = Resource("group", f"{flow.group}.", is_prefix=True) if has_operator else Resource("group", flow.group)
+    return [*topics, Resource("topic", flow.config_topics_prefix, is_prefix=True), group]
 
 
 def _reports(flow: PlannedFlow) -> list[Resource]:

@@ -213,6 +213,16 @@ class PlannedFlow:
         return f"{self.source.name}.checkpoints.internal"
 
     @property
+    def mirror_replicas(self) -> int:
+        """Return the replicas of the mirrors that it creates."""
+        return next(int(value) for setting, value in self.values if setting is facts.MIRROR_REPLICAS)
+
+    @property
+    def group(self) -> str:
+        """Return the name of its workers' group."""
+        return f"{self.source.name}-mm2"
+
+    @property
     def worker_topics(self) -> list[str]:
         """Return the names of the topics with its workers' offsets and status."""
         return [f"mm2-{use}.{self.source.name}.internal" for use in ("offsets", "status")]
@@ -239,7 +249,7 @@ class History:
     """The earlier items, including the retired ones. Each mapping has the name of a cluster as its key."""
 
     def __init__(self, earlier: RecordedPlan) -> None:
-        self.topics = _by_cluster(earlier.get(TOPIC, {}))
+        self.topics = by_cluster(earlier.get(TOPIC, {}))
         #: The topics that have had a ``config``.
         self.configured = {
             cluster: [name for name, values in topics.items() if "config" in values or "removed" in values]
@@ -248,18 +258,19 @@ class History:
         self.voters: dict[str, list[str]] = {
             name: values["voters"] for name, values in earlier.get(CLUSTER, {}).items()
         }
-        self.acls = _by_cluster(earlier.get(ACL, {}))
+        self.acls = by_cluster(earlier.get(ACL, {}))
         self.servers: dict[str, dict[str, Values]] = defaultdict(dict)
         for host, values in earlier.get(SERVER, {}).items():
             self.servers[values["cluster"]][host] = values
 
 
-def _by_cluster(items: Mapping[str, Values]) -> dict[str, dict[str, Values]]:
-    by_cluster: dict[str, dict[str, Values]] = defaultdict(dict)
+def by_cluster(items: Mapping[str, Values]) -> dict[str, dict[str, Values]]:
+    """Return the items with an `item_name` by its two parts. A cluster without any has an empty mapping."""
+    grouped: dict[str, dict[str, Values]] = defaultdict(dict)
     for key, values in items.items():
         cluster, _, name = key.partition("/")
-        by_cluster[cluster][name] = values
-    return by_cluster
+        grouped[cluster][name] = values
+    return grouped
 
 
 def changed_values(values: Iterable[Value]) -> list[Value]:

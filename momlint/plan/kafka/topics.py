@@ -314,7 +314,7 @@ def _of_flow(flow: PlannedFlow) -> Iterator[tuple[PlannedCluster, int, str]]:
     for name in (*flow.worker_topics, f"{flow.config_topics_prefix}*", flow.checkpoints_topic, HEARTBEATS):
         yield target, target.mirror_maker_replicas, as_expression(name)
     # A flow has one producer, so any stopped mirror can block it.
-    replicas = next(int(value) for setting, value in flow.values if setting is facts.MIRROR_REPLICAS)
+    replicas = flow.mirror_replicas
     yield target, replicas, as_expression(f"{source.name}.*")
     if flow.keeps_names:
         for text in [each.written for each in flow.allowed] or ["*"]:

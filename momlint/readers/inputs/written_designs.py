@@ -10,7 +10,7 @@ from functools import partial
 from momlint.base.read_cache import real_path
 from momlint.model.topology.load import Loader
 from momlint.model.units import Deployment, DocumentRef
-from momlint.model.written_files import COMPOSE_FILE, WrittenFolder
+from momlint.model.written_files import COMPOSE_FILE, STRIMZI, WrittenFolder
 from momlint.readers.inputs.lookup import written_to
 from momlint.readers.inputs.topology_files.description import outlines_of
 from momlint.readers.inputs.topology_files.facts import is_design
@@ -56,7 +56,9 @@ def _number_of(written: WrittenFolder, documents: Sequence[Loader]) -> int | Non
 
 
 def _starts(deployment: Deployment, written: WrittenFolder) -> bool:
-    """Return whether a deployment is that of a folder's Compose file."""
+    """Return whether a deployment is that of a folder's Compose file, or of its kustomizations."""
+    if written.listed.target == STRIMZI:
+        return any(real_path(file).startswith(real_path(written.folder) + os.sep) for file in deployment.main_files)
     compose_file = real_path(os.path.join(written.folder, COMPOSE_FILE))
     return compose_file in map(real_path, deployment.main_files)
 

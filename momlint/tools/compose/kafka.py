@@ -17,25 +17,22 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from momlint.base.phrasing import counted, listed
 from momlint.base.regex import expression_in
 from momlint.base.regex.automata import share_a_name
-from momlint.base.versions import Version, parse_version
+from momlint.base.versions import parse_version
 from momlint.deployments.plans import kafka
 from momlint.deployments.plans.comparison import NEW_FOLDER, Item
 from momlint.deployments.plans.kafka import cluster_values, flow_values, server_values, topic_values
 from momlint.model.bridged.requirements import MirroredNames
 from momlint.model.facts import settings as facts
-from momlint.model.facts.catalogues import catalogue_of
 from momlint.model.facts.images import KAFKA
 from momlint.model.facts.kafka_topics import RETENTION
 from momlint.model.topology.covering import as_expression
 from momlint.model.written_files import KAFKA_JOB, RecordedPlan, Values
-from momlint.plan.design import OPERATOR, Design, Refusal, application_login, is_left_out, server_login
+from momlint.plan.design import OPERATOR, Design, Refusal, application_login, server_login
 from momlint.plan.kafka import records
-from momlint.plan.kafka.plan import Acl, flow_login, kafka_plan, planned_acls
+from momlint.plan.kafka.plan import Acl, flow_login, planned_acls
 from momlint.plan.kafka.records import History, PlannedCluster, PlannedFlow, PlannedServer, changed_values, item_name
-from momlint.plan.kafka.settings import cluster_refusals, flow_refusals
 from momlint.plan.kafka.topics import (
     DEFAULT_MILLISECONDS,
     Needs,
@@ -46,7 +43,6 @@ from momlint.plan.kafka.topics import (
     removed_keys,
     with_copied_retentions,
 )
-from momlint.readers.products.catalogues.checking import fault_of
 from momlint.tools.compose.project import (
     AUTHORITY_PATH,
     OWNER_FOLDER,
@@ -55,14 +51,14 @@ from momlint.tools.compose.project import (
     Condition,
     KeyStore,
     Mount,
-    Numbers,
     Port,
     Project,
-    Refused,
     Service,
     published_filters,
 )
 from momlint.tools.compose.text import rendered
+from momlint.tools.folders.kafka import config_refusals, external_addresses, kept_voters, written_plan
+from momlint.tools.folders.target import Numbers, Refused
 
 __all__ = ["plan_of_files", "project"]
 
@@ -96,7 +92,6 @@ _HEAP_MB: Final = 320
 _MEMORY_GB: Final = 0.5
 _STORE_PASSWORD: Final = "KEY_STORE_PASSWORD"
 
-_CONFIG_VALUE: Final = re.compile(r"[A-Za-z0-9._:,*+-]+")
 _SERVER_MOUNT: Final = re.compile(r"(?m)\./([^/\s]+)/([^/\s]+)\.properties:/mnt/shared/config/")
 _SETTING: Final = re.compile(r"(?m)^([^#\s=]+) ?= ?(.*)$")
 _CREATION: Final = re.compile(
@@ -107,34 +102,19 @@ _CREATION: Final = re.compile(
 
 def project(design: Design, numbers: Numbers) -> Project:
     """Return the services and files of a design. Raises `Refused` and `TooLarge`."""
-    plan = kafka_plan(design)
-    clusters = [cluster for cluster in plan.clusters if not cluster.is_external]
-    refusals = [*cluster_refusals(design, plan.clusters), *_version_refusals(clusters), *_config_refusals(clusters)]
-    flows: dict[str, PlannedFlow] = {}
-    left_out: list[str] = []
-    for flow in plan.flows:
-        of_flow = [*flow_refusals(flow, flows.get(flow.name))]
-        if is_left_out(design, flow.links[0], of_flow):
-            left_out += (link.id for link in flow.links)
-        else:
-            refusals += of_flow
-            flows.setdefault(flow.name, flow)
-    if refusals:
-        raise Refused([*dict.fromkeys(refusals)])
-    summary = counted(sum(len(cluster.servers) for cluster in clusters), "Kafka broker")
-    if flows:
-        summary += f" and {counted(len({link.place for flow in flows.values() for link in flow.links}), 'link')}"
+    plan = written_plan(design, _refusals)
+    clusters, flows, summary = plan.clusters, plan.flows, plan.summary
     history, mirrors = History(design.earlier), MirroredNames(design.net)
     printer = _Printer(Project(summary, kinds=kafka.KINDS, settings_file=_BROKER_OVERRIDES), numbers, clusters)
-    acls, existing = planned_acls(clusters, flows.values(), mirrors), existing_topics(clusters, flows.values())
-    retentions = planned_retentions(plan.clusters, [*flows.values()], mirrors, history)
+    acls, existing = planned_acls(clusters, flows, mirrors), existing_topics(clusters, flows)
+    retentions = planned_retentions(plan.all_clusters, flows, mirrors, history)
     for cluster in clusters:
         printer.add_cluster(cluster)
         printer.add_plan(cluster, acls[cluster.name], existing[cluster.name], retentions, history)
-    for flow in flows.values():
+    for flow in flows:
         printer.add_flow(flow)
     printer.add_clients(design, clusters)
-    printer.project.notes += (*_notes(plan.clusters, left_out), _memory_note(printer.project))
+    printer.project.notes += (*plan.notes(), _memory_note(printer.project))
     return printer.project
 
 
@@ -163,16 +143,9 @@ class _Printer:
         self._readiness[cluster.name] = {server.host: "service_healthy" for server in cluster.brokers}
         self._add_job(cluster)
         self.project.items += kafka.server_items(cluster)
-        if cluster.non_voters and cluster.has_members:
-            self._explain_voters(cluster, [server.host for server in controllers])
-
-    def _explain_voters(self, cluster: PlannedCluster, voters: Sequence[str]) -> None:
-        """Say that a cluster has fewer controllers than its design. The check of the files uses the real ones."""
-        kept = f"`{cluster.name}` keeps the controller{'s' if voters[1:] else ''} {listed(voters)}"
-        self.project.notes.append(f"The cluster {kept}. Its further servers are brokers only.")
-        reason = f"the proof needs further controllers, but {kept}, because new ones could replace its metadata"
-        advice = f"tolerate only the failures that the present controllers survive, or {NEW_FOLDER}"
-        self.project.refusals_if_failed.append(Refusal(cluster.non_voters[0].written.place.key, reason, advice))
+        if kept := kept_voters(cluster, NEW_FOLDER):
+            self.project.notes.append(kept.note)
+            self.project.refusals_if_failed.append(kept.refusal)
 
     def _add_server(self, cluster: PlannedCluster, server: PlannedServer, node_id: int, voters: Sequence[str]) -> None:
         release = _release(server)
@@ -384,7 +357,7 @@ def _memory_note(project: Project) -> str:
 
 def _addresses(cluster: PlannedCluster) -> list[str]:
     if cluster.is_external:
-        return [address for server in cluster.brokers for address in server.written.addresses(_BROKER_PORT)]
+        return external_addresses(cluster)
     return [f"{server.host}:{_BROKER_PORT}" for server in cluster.brokers]
 
 
@@ -415,28 +388,16 @@ def _image(release: Sequence[int]) -> str:
     return KAFKA.reference(".".join(map(str, release)))
 
 
-def _version_refusals(clusters: Sequence[PlannedCluster]) -> Iterator[Refusal]:
+def _refusals(clusters: Sequence[PlannedCluster]) -> Iterator[Refusal]:
+    """Yield the versions and the settings of topics that the image does not have."""
     for cluster in clusters:
         server = cluster.servers[0]
         if _release(server) < _FIRST_IMAGE:
             reason = f"`{KAFKA.repository}` has no image for the version `{server.written.version}`"
             yield Refusal(server.written.place.below("version"), reason, "state 3.7.0 or later, or remove `version`")
-
-
-def _config_refusals(clusters: Sequence[PlannedCluster]) -> Iterator[Refusal]:
-    """Yield the settings that other brokers may accept, but with which the image's would not create a topic."""
-    catalogue = catalogue_of("kafka-topic")
     for cluster in clusters:
         release = _release(cluster.servers[0])
-        releases = catalogue.releases_for(Version(release))
-        values = {
-            (key, value.text): value.place for topic in cluster.topics.values() for key, value in topic.config.items()
-        }
-        for (key, text), place in values.items():
-            if fault_of(catalogue, key, text, releases) or not _CONFIG_VALUE.fullmatch(text):
-                yield Refusal(place, f"`{_image(release)}` refuses this `{key}`", "correct it, or remove it")
-            elif (key, text) == ("remote.storage.enable", "true"):
-                yield Refusal(place, f"`{KAFKA.repository}` has no plugin for tiered storage", f"remove `{key}`")
+        yield from config_refusals(cluster, release, f"`{_image(release)}`", f"`{KAFKA.repository}`")
 
 
 def _property_text(text: object) -> str:
@@ -447,18 +408,6 @@ def _property_text(text: object) -> str:
 def _escape(character: re.Match[str]) -> str:
     units = character[0].encode("utf-16-be", "surrogatepass").hex(" ", 2).split()
     return "".join(f"\\u{unit}" for unit in units)
-
-
-def _notes(clusters: Sequence[PlannedCluster], left_out: Sequence[str]) -> Iterator[str]:
-    if left_out:
-        yield f"The files leave out the links that another program makes: {listed(left_out)}."
-        yield "Such a program logs in with the certificate of each cluster's applications."
-    alone = [each.name for each in clusters if len(each.servers) == 1 and not (each.has_members or each.is_external)]
-    if alone:
-        yield f"The design lists no servers for {listed(alone)}, so each has one, and all its topics have one replica."
-    for cluster in clusters:
-        if cluster.is_external and cluster.topics:
-            yield f"Create {listed([*cluster.topics])} at the external cluster `{cluster.name}` yourself."
 
 
 def plan_of_files(design: Design, files: Mapping[str, str], _numbers: Numbers) -> RecordedPlan:

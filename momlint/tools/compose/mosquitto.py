@@ -35,16 +35,15 @@ from momlint.tools.compose.project import (
     Client,
     Condition,
     Mount,
-    Numbers,
     Port,
     Project,
-    Refused,
     Service,
     Trusted,
     published_filters,
     start_order,
 )
 from momlint.tools.compose.text import rendered
+from momlint.tools.folders.target import Numbers, Refused
 
 __all__ = ["plan_of_files", "project"]
 

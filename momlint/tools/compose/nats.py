@@ -53,15 +53,15 @@ from momlint.tools.compose.project import (
     Certificate,
     Client,
     Mount,
-    Numbers,
     Port,
     Project,
-    Refused,
     Service,
     published_filters,
     start_order,
 )
-from momlint.tools.compose.text import comment, rendered
+from momlint.tools.compose.text import rendered
+from momlint.tools.folders.target import Numbers, Refused
+from momlint.tools.folders.text import comment
 
 __all__ = ["plan_of_files", "project"]
 

@@ -23,11 +23,10 @@ from typing import Final
 import yaml
 
 from momlint.base.access import work_tree_of
-from momlint.findings.masking import mask
 from momlint.model.facts.images import BUSYBOX
 from momlint.model.topology.named_files import digest_of_design
 from momlint.model.written_files import COMPOSE_FILE, LIST_FILE
-from momlint.plan.design import Design, Login, Refusal, all_servers, host_refusals
+from momlint.plan.design import Design, Login, Refusal, all_servers
 from momlint.readers.formats.compose.selection import OVERRIDE_NAMES
 from momlint.tools.compose.project import (
     MOUNTED_SECRETS,
@@ -37,12 +36,12 @@ from momlint.tools.compose.project import (
     SECRETS_MARK,
     Certificate,
     Condition,
-    Numbers,
     Project,
-    Refused,
     Service,
 )
-from momlint.tools.compose.text import literal, rendered, yaml_text
+from momlint.tools.compose.text import literal, rendered
+from momlint.tools.folders.target import Numbers, Refused, require_writable_names
+from momlint.tools.folders.text import yaml_text
 
 #: A file with the usual name gives its topology this one, which tells no two designs apart.
 _USUAL_NAME: Final = "topology"
@@ -50,8 +49,7 @@ _USUAL_NAME: Final = "topology"
 
 def printed(design: Design, numbers: Numbers) -> Project:
     """Return the services of a design, and its files except ``compose.yaml``. Raises `Refused` and `TooLarge`."""
-    if refusals := [*_secret_refusals(design)] or [*host_refusals(design)]:
-        raise Refused(refusals)
+    require_writable_names(design)
     project: Project = product_module(design).project(design, numbers)
     if refusals := _name_clashes(design, project) or [*_login_clashes(design, project)]:
         raise Refused(refusals)
@@ -113,24 +111,6 @@ def project_name(design: Design, folder: str) -> str:
         paths = [os.path.relpath(path, top).replace(os.sep, "/") for path in paths]
     suffix = hashlib.sha256(json.dumps([digest_of_design(design.loaded), *paths]).encode()).hexdigest()[:8]
     return f"{topology.product if name in ('', _USUAL_NAME) else name}-{suffix}"
-
-
-def _secret_refusals(design: Design) -> Iterator[Refusal]:
-    """Yield a refusal for each name with a password, such as a URL. The files could not mask it and still work."""
-    topology = design.topology
-    names = [(topology.name, topology.section_places.get("name", topology.place))]
-    names += ((server.name, server.place.key) for server in all_servers(design))
-    names += ((broker.id, broker.place.key) for broker in topology.brokers)
-    for link in topology.links:
-        names.append((link.shown_id, link.place))
-        for entry in link.filters or ():
-            names += ((text, entry.place) for text in (entry.filter, entry.strip, entry.add, entry.to) if text)
-    for topic in topology.topics:
-        names += ((text, topic.place.key) for text in (topic.name, topic.filter, topic.arrives_as) if text)
-    secret = {name for name in {name for name, _ in names} if mask(name) != name}
-    for name, place in names:
-        if name in secret:
-            yield Refusal(place, "this name has a password, which the files would show", "remove it from the name")
 
 
 def _name_clashes(design: Design, project: Project) -> list[Refusal]:

@@ -1,8 +1,7 @@
 """Defines a Compose project, which the module of each product fills from its plan.
 
-The products also share three choices:
+The products also share two choices:
 
-- `Numbers` gives servers their node ids and published ports. A server keeps them in every later run.
 - `start_order` starts a broker after the first address of its link, so that the link does not begin at a standby.
 - `published_filters` chooses the topic of the printed command that publishes a message.
 """
@@ -15,14 +14,10 @@ from dataclasses import dataclass, field
 from typing import Final, Literal, NamedTuple, TypeAlias
 
 from momlint.base.search import reachable
-from momlint.deployments.plans.comparison import Item, Kind
-from momlint.findings.settings import Setting
 from momlint.model.topology.resolved import Topology
-from momlint.plan.design import Login, Refusal
-
-#: The first published port. It lies below the ports that Linux gives to outgoing connections.
-FIRST_PORT: Final = 19000
-_PORTS: Final = "ports"
+from momlint.model.written_files import COMPOSE_FILE
+from momlint.plan.design import Login
+from momlint.tools.folders.target import Printout
 
 #: What a service waits for in another one.
 Condition: TypeAlias = Literal["service_started", "service_healthy", "service_completed_successfully"]
@@ -41,31 +36,6 @@ AUTHORITY_FILE: Final = "ca.crt"
 AUTHORITY_PATH: Final = f"{MOUNTED_SECRETS}/{AUTHORITY_FILE}"
 
 
-class Numbers:
-    """Series of numbers, each with one number for a name. `earlier` has the series of the last run.
-
-    The number of a removed server stays reserved, because a volume may still hold its node id.
-    """
-
-    def __init__(self, earlier: Mapping[str, Mapping[str, int]] | None = None) -> None:
-        self.series = {series: dict(numbers) for series, numbers in (earlier or {}).items()}
-        self._highest = {series: max(numbers.values()) for series, numbers in self.series.items() if numbers}
-
-    def port(self, name: str) -> int:
-        """Return the published port of a service. Give a second port of a service another name, such as ``a/http``."""
-        return self._number(_PORTS, name, FIRST_PORT)
-
-    def node_id(self, cluster: str, server: str) -> int:
-        """Return the id of a server in its cluster. The first one is 1."""
-        return self._number(f"node ids of {cluster}", server, 1)
-
-    def _number(self, series: str, name: str, first: int) -> int:
-        numbers = self.series.setdefault(series, {})
-        if name not in numbers:
-            numbers[name] = self._highest[series] = self._highest.get(series, first - 1) + 1
-        return numbers[name]
-
-
 def published_filters(topology: Topology) -> Iterator[tuple[int, str]]:
     """Yield each publishing broker of each entry, with its filter. The entries with subscribers come first."""
     for entry in sorted(topology.topics, key=lambda entry: not entry.subscribers):
@@ -79,14 +49,6 @@ def start_order(first_addresses: Iterable[tuple[str, str]]) -> Mapping[str, dict
         if host not in reachable([first], lambda other: [*waits_for[other]]):
             waits_for[host][first] = "service_started"
     return waits_for
-
-
-class Refused(Exception):
-    """Some keys of a design cannot be written."""
-
-    def __init__(self, refusals: Sequence[Refusal]) -> None:
-        super().__init__(refusals[0].reason)
-        self.refusals = refusals
 
 
 class Mount(NamedTuple):
@@ -234,29 +196,17 @@ class Service:
 
 
 @dataclass(slots=True)
-class Project:
-    """The services of a design, and the text of their files by relative path, without ``compose.yaml``."""
+class Project(Printout):
+    """The services of a design. Its `files` lack ``compose.yaml`` until the project is completed."""
 
-    #: What the files hold, such as "12 Kafka brokers and 1 link".
-    summary: str
     services: list[Service] = field(default_factory=list)
-    files: dict[str, str] = field(default_factory=dict)
-    #: One line for each topic, queue or stream with its values. Existing volumes keep the old ones if these change.
-    stored: list[str] = field(default_factory=list)
-    #: What outlasts a restart, and every kind of such items that the product knows.
-    items: list[Item] = field(default_factory=list)
-    kinds: Sequence[Kind] = ()
-    #: These take the place of the verdict's settings with the same names, which know nothing of an earlier plan.
-    client_settings: Sequence[Setting] = ()
-    #: Where the files differ from the design to keep data. If their check then fails, these say why.
-    refusals_if_failed: list[Refusal] = field(default_factory=list)
-    #: Sentences for the user, such as the links that were left out.
-    notes: list[str] = field(default_factory=list)
     #: The applications, the operator, and the external brokers that dial in.
     clients: list[Client] = field(default_factory=list)
     #: A line for a shell in the project's folder. It publishes a message with the product's usual client.
     publish_command: str = ""
-    #: The first text of each file in `OWNER_FOLDER`. A run creates a missing one, and never changes one.
-    owner_files: dict[str, str] = field(default_factory=dict)
     #: The owner's file for the settings of the brokers.
     settings_file: str = OVERRIDE_FILE
+
+    def settings_file_for(self, path: str) -> str:
+        """Return the owner's file for the settings of a written one."""
+        return OVERRIDE_FILE if path == COMPOSE_FILE else self.settings_file

@@ -60,14 +60,13 @@ from momlint.tools.compose.project import (
     Certificate,
     Client,
     Mount,
-    Numbers,
     Port,
     Project,
-    Refused,
     Service,
     published_filters,
 )
 from momlint.tools.compose.text import rendered
+from momlint.tools.folders.target import Numbers, Refused
 
 __all__ = ["plan_of_files", "project"]
 

@@ -9,16 +9,16 @@ from __future__ import annotations
 
 import hashlib
 import os
-from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
-from functools import partial
-from typing import Final, NamedTuple
+from typing import Final
 
 import yaml
 
-from momlint.base.phrasing import counted, joined, listed
+from momlint.base.errors import UsageError
+from momlint.base.phrasing import listed
 from momlint.base.versions import parse_version
+from momlint.checking.options import Options
 from momlint.deployments.plans.comparison import (
     NEW_FOLDER,
     NOTHING,
@@ -29,18 +29,18 @@ from momlint.deployments.plans.comparison import (
     Item,
     Kind,
     Outcome,
-    changes_of,
     next_record,
 )
-from momlint.model.topology.covering import covers
-from momlint.model.topology.named_files import digest_of_design
-from momlint.model.topology.resolved import Topology
-from momlint.model.written_files import COMPOSE_FILE, FileList, RecordedPlan, digest
+from momlint.model.written_files import COMPOSE_FILE, FileList, RecordedPlan
 from momlint.plan.design import Design, Refusal, servers_by_host
-from momlint.tools.compose.folder import Conflicts, Folder, Update
-from momlint.tools.compose.owner import owner_contents
+from momlint.readers.formats.compose import MAIN_NAMES
+from momlint.readers.formats.compose.selection import OVERRIDE_NAMES
 from momlint.tools.compose.printing import completed, printed, product_module, project_name
-from momlint.tools.compose.project import OVERRIDE_FILE, Numbers, Project, Refused, Service
+from momlint.tools.compose.project import OVERRIDE_FILE, OWNER_FOLDER, SECRETS_FOLDER, Project, Service
+from momlint.tools.folders.changes import change_sentences, promise_items, promise_kinds
+from momlint.tools.folders.folder import Folder
+from momlint.tools.folders.owner import OTHER_FOLDER, OwnerLayout, owner_contents
+from momlint.tools.folders.target import Numbers, Refused, Rendering, encoded, rendering_in
 
 _IMAGES_OF_FORMAT_1: Final = {
     "apache/kafka": "kafka",
@@ -49,43 +49,16 @@ _IMAGES_OF_FORMAT_1: Final = {
     "rabbitmq": "rabbitmq",
 }
 
-#: The most items of one kind that a sentence names. It counts more.
-_NAMED: Final = 2
-_MOST_SENTENCES: Final = 5
-
-_NEW_NEVER: Final = Outcome(
-    Effect.NOTHING,
-    "`never` holds for the messages that are published after that start. "
-    "It takes back nothing that has arrived, or that waits in the queue of a link.",
-)
+_MOMENT: Final = "after that start"
+OWNER_LAYOUT: Final = OwnerLayout("Compose", OVERRIDE_NAMES.__contains__, OWNER_FOLDER, SECRETS_FOLDER)
 
 PROJECT: Final = Kind("project", "routing", NOTHING, NOTHING)
 SERVICE: Final = Kind("service", "brokers", RESTART, RESTART, {"digest": RESTART})
 
 
-class Rendering(NamedTuple):
-    """A project with the `contents` of its written files. `of_owner` has the other files that stay in its folder."""
-
-    project: Project
-    contents: Mapping[str, bytes]
-    of_owner: Mapping[str, bytes]
-    update: Update
-    changes: list[Change]
-    new_list: FileList
-
-    @property
-    def unedited(self) -> dict[str, bytes]:
-        """Return the files of the folder as if its owner had changed none."""
-        return {**self.contents, **_encoded(self.project.owner_files)}
-
-    @property
-    def future(self) -> dict[str, bytes]:
-        """Return the files of the folder as they will be."""
-        return {**self.unedited, **self.of_owner}
-
-
-def rendering_of(design: Design, folder: Folder, max_bytes: int, *, allows_loss: bool) -> Rendering:
+def rendering_of(design: Design, folder: Folder, options: Options, allows_loss: bool) -> Rendering[Project]:
     """Return the next state of a folder. Raises `Refused`, `Edited`, `TooLarge`, `UsageError` and `OSError`."""
+    _require_no_other_project(folder)
     numbers = Numbers(folder.list.numbers)
     earlier = earlier_plan(folder, design, numbers)
     # The plan of a product cannot read the items of another.
@@ -97,43 +70,23 @@ def rendering_of(design: Design, folder: Folder, max_bytes: int, *, allows_loss:
     name = folder.list.project or project_name(design, folder.path)
 
     # The labels in compose.yaml depend on all other files, including the edited ones that stay.
-    mounted = _encoded(project.files)
+    mounted = encoded(project.files)
     replaced = {*mounted, *folder.unedited_files(), COMPOSE_FILE}.difference(folder.kept_edits(mounted))
-    of_owner = owner_contents(folder, replaced, design.loaded, max_bytes)
-    project = completed(project, name, mounted | _encoded(project.owner_files) | of_owner)
-    contents = _encoded(project.files)
-    try:
-        update = folder.update_for(contents)
-    except Conflicts as conflicts:
-        raise Edited(conflicts, project) from None
-    if COMPOSE_FILE in update.kept:
-        of_owner[COMPOSE_FILE] = folder.own_content(COMPOSE_FILE) or b""
-
+    of_owner = owner_contents(folder, OWNER_LAYOUT, replaced, design.loaded, options.max_bytes)
+    project = completed(project, name, mounted | encoded(project.owner_files) | of_owner)
     items = [*common_items(design, project.services), *project.items]
-    changes = changes_of(earlier, items, [*common_kinds(design), *project.kinds], design.topology) if earlier else []
-    design_path = os.path.relpath(os.path.realpath(design.loaded.source.file), os.path.realpath(folder.path))
-    new_list = FileList(
-        design=design_path.replace(os.sep, "/"),
-        topology=design.topology.name,
-        project=name,
-        design_digest=digest_of_design(design.loaded),
-        numbers=numbers.series,
-        plan=next_record(earlier, items),
-        files={file: digest(content) for file, content in contents.items()},
-    )
-    return Rendering(project, contents, of_owner, update, changes, new_list)
+    project = replace(project, items=items, kinds=[*common_kinds(design), *project.kinds])
+    rendering = rendering_in(folder, design, project, of_owner, FileList(project=name, numbers=numbers.series))
+    if COMPOSE_FILE in rendering.update.kept:
+        return replace(rendering, of_owner=of_owner | {COMPOSE_FILE: folder.own_content(COMPOSE_FILE) or b""})
+    return rendering
 
 
-class Edited(Exception):
-    """The files of a project would replace what momlint did not write."""
-
-    def __init__(self, conflicts: Conflicts, project: Project) -> None:
-        super().__init__(conflicts)
-        self.conflicts, self.project = conflicts, project
-
-
-def _encoded(files: Mapping[str, str]) -> dict[str, bytes]:
-    return {path: files[path].encode() for path in sorted(files)}
+def _require_no_other_project(folder: Folder) -> None:
+    for name in MAIN_NAMES:
+        if name != COMPOSE_FILE and os.path.lexists(folder.located(name)):
+            problem = f"nothing was written, because {folder.located(name)} is another Compose project"
+            raise UsageError(problem, f"Compose would ignore it beside `{COMPOSE_FILE}`; {OTHER_FOLDER}")
 
 
 def earlier_plan(folder: Folder, design: Design, numbers: Numbers) -> RecordedPlan:
@@ -175,21 +128,9 @@ def _require_known_volumes(design: Design, hosts: list[str]) -> None:
 
 
 def next_start(changes: Sequence[Change], plan: RecordedPlan) -> Iterator[str]:
-    """Yield the sentences about the accepted `changes`, which lead to `plan`."""
+    """Return the sentences about the accepted `changes`, which lead to `plan`."""
     of_services = _service_clauses([change for change in changes if change.noun == SERVICE.noun], plan)
-    of_jobs = _job_clauses([change for change in changes if change.outcome.effect is Effect.JOB])
-    if of_services:
-        yield f"The next start {_series(of_services)}."
-    if of_jobs:
-        yield f"{'It' if of_services else 'The next start'} {_series(of_jobs)}."
-    if not (of_services or of_jobs):
-        yield "This run adds no restart to the next start."
-    reasons = [*dict.fromkeys(change.outcome for change in changes if change.outcome.reason)]
-    sentences = [outcome.reason for outcome in reasons if outcome.effect is not Effect.LOSS]
-    yield from sentences[:_MOST_SENTENCES]
-    if len(sentences) > _MOST_SENTENCES:
-        yield f"The same holds for {counted(len(sentences) - _MOST_SENTENCES, 'further change')}."
-    yield from (f"You allowed a loss: {outcome.reason}." for outcome in reasons if outcome.effect is Effect.LOSS)
+    return change_sentences(changes, "The next start", "This run adds no restart to the next start.", of_services)
 
 
 def _service_clauses(changes: Sequence[Change], plan: RecordedPlan) -> list[str]:
@@ -202,35 +143,6 @@ def _service_clauses(changes: Sequence[Change], plan: RecordedPlan) -> list[str]
     if any(f"{name}-data" in plan.get(VOLUME.noun, {}) for name in stopped):
         clauses[-1] += ", whose volume stays" if len(stopped) == 1 else ", whose volumes stay"
     return clauses
-
-
-def _job_clauses(changes: Sequence[Change]) -> list[str]:
-    names: dict[str, dict[str, dict[str, None]]] = {verb: defaultdict(dict) for verb in ("adds", "changes", "retires")}
-    for change in changes:
-        name, old, new = change.difference
-        if not old:
-            names["adds"][change.noun][name] = None
-        elif not new:
-            names["retires"][change.noun][name] = None
-        elif name not in names["adds"].get(change.noun, ()):
-            names["changes"][change.noun][name] = None
-    return [
-        f"{verb} {joined([_items(noun, [*of_noun]) for noun, of_noun in by_noun.items()])}"
-        for verb, by_noun in names.items()
-        if by_noun
-    ]
-
-
-def _items(noun: str, names: Sequence[str]) -> str:
-    if len(names) == 1:
-        return f"the {noun} {listed(names)}"
-    count = counted(len(names), noun)
-    return count if len(names) > _NAMED else f"the {count.partition(' ')[2]} {listed(names)}"
-
-
-def _series(clauses: Sequence[str]) -> str:
-    """Join clauses that may have an "and" of their own."""
-    return clauses[0] if len(clauses) == 1 else f"{', '.join(clauses[:-1])}, and {clauses[-1]}"
 
 
 def _other_volumes(change: Difference) -> Outcome:
@@ -257,13 +169,8 @@ def _other_image(change: Difference) -> Outcome:
     return Outcome(Effect.REFUSED, reason, advice)
 
 
-def _wider_never(change: Difference) -> Outcome:
-    return NOTHING if {*change.new["brokers"]} <= {*change.old["brokers"]} else _NEW_NEVER
-
-
 BROKER: Final = Kind("broker", "brokers", NOTHING, NOTHING, {"volumes": _other_volumes})
 VOLUME: Final = Kind("volume", "brokers", NOTHING, NOTHING, {"broker": _other_broker, "image": _other_image})
-NEVER: Final = Kind("never", "topics", _NEW_NEVER, NOTHING, {"brokers": _wider_never})
 
 
 def product_refusals(earlier: RecordedPlan, design: Design) -> list[Refusal]:
@@ -279,7 +186,7 @@ def product_refusals(earlier: RecordedPlan, design: Design) -> list[Refusal]:
 
 def common_kinds(design: Design) -> list[Kind]:
     """Return the kinds of `common_items`."""
-    return [PROJECT, SERVICE, BROKER, VOLUME, NEVER, _durable_kind(design.topology)]
+    return [PROJECT, SERVICE, BROKER, VOLUME, *promise_kinds(design.topology, _MOMENT)]
 
 
 def common_items(design: Design, services: Sequence[Service]) -> Iterator[Item]:
@@ -290,16 +197,7 @@ def common_items(design: Design, services: Sequence[Service]) -> Iterator[Item]:
         if not (service.runs_once or service.only_waits):
             yield Item(SERVICE, service.name, {"digest": _definition_digest(service)}, topology.place)
     yield from volume_items(design, {service.name: service.image for service in services if service.data_folder})
-    durable_kind = _durable_kind(topology)
-    for topic in topology.topics:
-        if topic.never:
-            yield Item(NEVER, topic.name, {"brokers": _names(topology, [*topic.never])}, topic.place.key)
-        if topic.durable:
-            ends = {
-                "publishers": _names(topology, topic.publishers),
-                "subscribers": _names(topology, topic.subscribers),
-            }
-            yield Item(durable_kind, topic.name, {"filter": topic.filter, **ends}, topic.place.key)
+    yield from promise_items(topology, _MOMENT)
 
 
 def volume_items(design: Design, images: Mapping[str, str]) -> Iterator[Item]:
@@ -316,29 +214,3 @@ def _definition_digest(service: Service) -> str:
     """Return a digest of the fields whose change makes Compose recreate a service."""
     definition = repr(replace(service, comment="", depends_on={}))
     return hashlib.sha256(definition.encode()).hexdigest()[:16]
-
-
-def _names(topology: Topology, brokers: Sequence[int]) -> list[str]:
-    return sorted(topology.brokers[broker].id for broker in brokers)
-
-
-def _durable_kind(topology: Topology) -> Kind:
-    rule = partial(_lost_routes, topology)
-    return Kind("durable entry", "topics", NOTHING, rule, dict.fromkeys(("filter", "publishers", "subscribers"), rule))
-
-
-def _lost_routes(topology: Topology, change: Difference) -> Outcome:
-    """Return a loss unless the design's durable entries still have every route of an earlier one."""
-    old = change.old
-    receivers: dict[str, set[str]] = defaultdict(set)
-    for topic in topology.topics:
-        if topic.durable and covers(topic.filter, old["filter"], topology.key_syntax):
-            subscribers = _names(topology, topic.subscribers)
-            for publisher in _names(topology, topic.publishers):
-                receivers[publisher].update(subscribers)
-    lost = {publisher: {*old["subscribers"]} - receivers[publisher] for publisher in old["publishers"]}
-    publishers = [publisher for publisher, missing in lost.items() if missing]
-    if not publishers:
-        return NOTHING
-    route = f"from {listed(publishers)} to {listed(sorted(set().union(*lost.values())))}"
-    return Outcome(Effect.LOSS, f"`{old['filter']}` is no longer durable {route}, so its waiting messages may be lost")

@@ -43,7 +43,6 @@ from momlint.base.phrasing import listed
 from momlint.base.shell_words import shell_path
 from momlint.base.writing import atomic_replacement
 from momlint.model.written_files import digest
-from momlint.tools.compose.folder import Folder
 from momlint.tools.compose.project import (
     AUTHORITY_FILE,
     SECRETS_FOLDER,
@@ -54,6 +53,7 @@ from momlint.tools.compose.project import (
     Service,
     Trusted,
 )
+from momlint.tools.folders.folder import Folder
 
 _AUTHORITY: Final = f"{SECRETS_FOLDER}/authority/ca.pem"
 #: Where an advised command writes, so that it overwrites no key.
@@ -111,7 +111,9 @@ def write_secrets(folder: Folder, update: SecretsUpdate) -> None:
             if path.count("/") > 1 and not path.startswith(_MOUNTABLE):
                 os.chmod(stream.name, 0o600)
             stream.write(content)
-    folder.open_to_containers([*(f"{SECRETS_FOLDER}/{name}" for name in _ENTRIES), SECRETS_MARK, *update.mountable])
+    folder.open_to_containers(
+        [*(f"{SECRETS_FOLDER}/{name}" for name in _ENTRIES), SECRETS_MARK, *update.mountable], SECRETS_FOLDER
+    )
 
 
 class _Maker:

@@ -27,7 +27,7 @@ from momlint.plan.design import design_of
 from momlint.readers.interface import link_design
 from momlint.source.reader import read_any
 from momlint.tools.compose.printing import completed, printed
-from momlint.tools.compose.project import Numbers, Refused
+from momlint.tools.folders.target import Numbers, Refused
 from tests.deployments.designs.variations import vary
 from tests.reference import cluster_generator
 from tests.support.repositories import write

@@ -5,9 +5,9 @@ import yaml
 
 from bench.topologies.trees import LINK_KINDS, tree_design
 from momlint.cli import main
-from momlint.cli.converting import compose
+from momlint.cli.converting import folders
 from momlint.readers.inputs import deployment
-from momlint.tools.compose.confirming import check_files
+from momlint.tools.folders.confirming import check_files
 
 
 @pytest.mark.parametrize("product", LINK_KINDS)
@@ -23,7 +23,7 @@ def test_the_files_are_checked_once_and_without_advice(monkeypatch, tmp_path, pr
         opened.append(unit)
         return open_parts(unit, *arguments)
 
-    monkeypatch.setattr(compose, "check_files", recorded_check)
+    monkeypatch.setattr(folders, "check_files", recorded_check)
     monkeypatch.setattr(deployment, "_open", recorded_open)
     monkeypatch.chdir(tmp_path)
     (tmp_path / "topology.yaml").write_text(yaml.safe_dump(tree_design(product, 4)))

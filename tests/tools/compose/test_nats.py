@@ -18,8 +18,8 @@ from momlint.plan.design import design_of
 from momlint.readers.interface import link_design
 from momlint.source import read_source
 from momlint.tools.compose.printing import completed, printed
-from momlint.tools.compose.project import Numbers, Refused
 from momlint.tools.compose.secret_files import new_authority
+from momlint.tools.folders.target import Numbers, Refused
 from tests.support.budget import SCALE, seeds
 from tests.support.designs.nats import SHAPES, random_design
 from tests.support.timing import HANG_SECONDS

@@ -15,7 +15,8 @@ from momlint.readers.interface import link_design
 from momlint.readers.products.nats.packaging import PACKAGING
 from momlint.source import read_source
 from momlint.tools.compose.nats import plan_of_files, project
-from momlint.tools.compose.project import Numbers, Project, Refused
+from momlint.tools.compose.project import Project
+from momlint.tools.folders.target import Numbers, Refused
 from tests.tools.compose.designs import contents, render
 from tests.tools.compose.nats_designs import cluster, design, leaf, stored
 

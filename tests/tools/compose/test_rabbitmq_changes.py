@@ -12,8 +12,8 @@ from momlint.plan.design import design_of
 from momlint.readers.interface import link_design
 from momlint.source.reader import read_any
 from momlint.tools.compose.printing import completed, printed
-from momlint.tools.compose.project import Numbers, Refused
 from momlint.tools.compose.rabbitmq import plan_of_files
+from momlint.tools.folders.target import Numbers, Refused
 from tests.tools.compose.designs import render
 from tests.tools.compose.rabbitmq_files import edit
 

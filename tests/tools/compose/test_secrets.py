@@ -10,9 +10,9 @@ import pytest
 
 from momlint.base.errors import UsageError
 from momlint.plan.design import OPERATOR, application_login, is_login_name, link_login, server_login
-from momlint.tools.compose.folder import Folder
 from momlint.tools.compose.project import Certificate, Client, KeyStore, Project, Service, Trusted
 from momlint.tools.compose.secret_files import Authority, new_authority, secrets_update, write_secrets
+from momlint.tools.folders.folder import Folder
 from tests.brokers.processes import program
 from tests.tools.compose.designs import contents
 

@@ -14,7 +14,7 @@ from lsprotocol import types as lsp
 from pygls.exceptions import JsonRpcException
 
 from momlint import check
-from momlint.cli.converting.compose import render_compose
+from momlint.cli.converting.folders import render_folder
 from momlint.run.options import ReadingOptions
 from tests.support.paths import CHECKOUT
 from tests.tools.compose.designs import shops
@@ -483,7 +483,7 @@ def test_unsaved_config_map_is_checked(tmp_path: Path) -> None:
 def test_a_written_folder_is_compared_with_its_design(tmp_path: Path) -> None:
     (tmp_path / "topology.yaml").write_text(shops())
     design, folder = str(tmp_path / "topology.yaml"), str(tmp_path / "deploy")
-    assert render_compose(design, None, folder, ReadingOptions(), allows_loss=False) == 0
+    assert render_folder("compose", design, None, folder, ReadingOptions(), allows_loss=False) == 0
     bridge = "deploy/shop-1/mosquitto.conf"
 
     async def scenario(editor: Editor) -> None:

@@ -10,7 +10,7 @@ from momlint.checking import Options
 from momlint.plan.design import design_of, servers_of
 from momlint.plan.nats.plan import NatsPlan
 from momlint.tools.compose.printing import printed
-from momlint.tools.compose.project import Numbers, Refused
+from momlint.tools.folders.target import Numbers, Refused
 from momlint.tools.view.gathering import PageOptions, gather
 from momlint.tools.view.image import svg
 from tests.deployments.designs.round_trip import design_text

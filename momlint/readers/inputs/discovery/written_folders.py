@@ -1,7 +1,8 @@
-"""Finds the folders that ``render --to compose`` has written, by their lists.
+"""Finds the folders that ``render`` has written, by their lists.
 
-A run finds each folder whose Compose file is among its inputs. A design does not name its folders, so the run also
-searches around it: `deploy`, `deploy/prod` and `../deploy` all belong to `designs/shop.yaml` if their lists say so.
+A run finds each folder whose Compose file or kustomization is among its inputs. A design does not name its folders, so
+the run also searches around it: `deploy`, `deploy/prod` and `../deploy` all belong to `designs/shop.yaml` if their
+lists say so.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ from typing import Final
 
 from momlint.base.access import Access, reason, work_tree_of
 from momlint.base.read_cache import once_per_run, real_path
-from momlint.model.written_files import COMPOSE_FILE, LIST_FILE, InvalidList, WrittenFolder, read_list
+from momlint.model.written_files import LIST_FILE, InvalidList, WrittenFolder, folder_started_by, read_list
 from momlint.readers.inputs.discovery.walking import FolderWalk, slashed
 from momlint.readers.inputs.kinds import TOPOLOGY
 from momlint.source.decoding import as_utf8
@@ -24,9 +25,9 @@ MAX_ENTRIES: Final = 20_000
 
 def written_folders(kinds: Mapping[str, str], workspace: Workspace) -> list[WrittenFolder]:
     """Return the written folders among some inputs, and those of the designs among them."""
-    composed = {_folder_of(file) for file in kinds if os.path.basename(file) == COMPOSE_FILE}
+    started = {slashed(folder) for file in kinds if (folder := folder_started_by(file.replace(os.sep, "/")))}
     designs = {real_path(file): file for file, kind in kinds.items() if kind == TOPOLOGY}
-    candidates = {real_path(folder): folder for folder in sorted(composed)}
+    candidates = {real_path(folder): folder for folder in sorted(started)}
     tops = {top for file in designs.values() if _names_product(file, workspace) for top in _tops(file, workspace)}
     for top in sorted(tops):
         for folder in _listed_below(top, workspace.exclude, workspace.gitignore):
@@ -39,7 +40,7 @@ def written_folders(kinds: Mapping[str, str], workspace: Workspace) -> list[Writ
         written = _read(folder, list_file, workspace)
         if written.design and real_path(written.design) in designs:
             folders.append(written._replace(design=designs[real_path(written.design)]))
-        elif folder in composed or (written.fault and _folder_of(folder) in tops):
+        elif folder in started or (written.fault and _folder_of(folder) in tops):
             folders.append(written)
     return sorted(folders, key=lambda written: written.folder)
 

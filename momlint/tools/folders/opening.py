@@ -29,4 +29,4 @@ def open_alone(file: str, options: Options) -> Opened:
 
 def too_large(file: str, limit: str) -> UsageError:
     """Return the error for a design that exceeds a limit."""
-    return UsageError(f"{file}: --to compose writes at most {limit}; render a part of the design")
+    return UsageError(f"{file}: `render` writes at most {limit}; render a part of the design")

@@ -1,4 +1,4 @@
-"""Writes the files of a project to a folder, and loses no edit.
+"""Writes the files of a design to a folder, and loses no edit.
 
 The folder's list has the digest of each written file. A run replaces or removes only a file that still has that digest.
 It writes in three steps, so that it can be interrupted at any time and then repeated:
@@ -26,7 +26,6 @@ from typing import Final, NamedTuple
 from momlint.base.errors import InternalError, UsageError
 from momlint.base.writing import Rewrite, current_content, require_unchanged, rewrite_files
 from momlint.model.written_files import LIST_FILE, FileList, InvalidList, digest, is_inside, read_list
-from momlint.tools.compose.project import SECRETS_FOLDER
 
 _ADVICE: Final = "write to another folder with `-o`, and compare the two"
 
@@ -141,13 +140,13 @@ class Folder:
             rest = (present or b"").removeprefix(codecs.BOM_UTF8)
             rewrite_files([Rewrite(self.located(path), present, f"{line}\n".encode() + rest)])
 
-    def open_to_containers(self, paths: Collection[str]) -> None:
-        """Let every user read some files and their folders, whatever the umask. ``secrets/`` itself stays closed.
+    def open_to_containers(self, paths: Collection[str], closed: str) -> None:
+        """Let every user read some files and their folders, whatever the umask, except the folder `closed`.
 
         A bind mount keeps a file's owner and mode, and most images run as another user.
         """
         parents = {parent for path in paths for parent in _parents(path)}
-        for path in {*paths, *parents} - {SECRETS_FOLDER}:
+        for path in {*paths, *parents} - {closed}:
             try:
                 mode = os.lstat(self.located(path)).st_mode
             except FileNotFoundError:

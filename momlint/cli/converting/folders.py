@@ -1,10 +1,11 @@
-"""Implements ``momlint render --to compose``: proves a design, and writes its brokers' files to a folder.
+"""Implements ``momlint render --to compose`` and ``--to strimzi``: proves a design, and writes its brokers' files.
 
 The command then lists what it has written, or explains why it has written nothing.
 """
 
 from __future__ import annotations
 
+import importlib
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
@@ -26,10 +27,8 @@ from momlint.findings.masking import mask, mask_lines
 from momlint.findings.masking.lengths import before_masks, shortened_line
 from momlint.findings.settings import Setting, merged_settings
 from momlint.findings.verdict import Status
-from momlint.model.facts.forwarding import PLANNED_PRODUCTS
 from momlint.model.opened import Opened, without_included
 from momlint.model.topology.load import LoadedTopology
-from momlint.model.written_files import COMPOSE_FILE, FileList
 from momlint.plan.design import Design, Refusal, design_of
 from momlint.readers.inputs.discovery import discover
 from momlint.readers.inputs.kinds import TOPOLOGY
@@ -52,13 +51,11 @@ from momlint.report.worded_verdict import (
 from momlint.report.wording import location, place, shown_verdict
 from momlint.run.checking import Run
 from momlint.run.options import ReadingOptions
-from momlint.tools.compose import opening
-from momlint.tools.compose.confirming import Confirmation, blamed_line, check_files
-from momlint.tools.compose.folder import Conflicts, Edits, Folder, find_edits
-from momlint.tools.compose.owner import mounted_owner_files, require_own_folder
-from momlint.tools.compose.project import OVERRIDE_FILE, SECRETS_FOLDER, Project, Refused
-from momlint.tools.compose.rendering import Edited, Rendering, next_start, rendering_of
-from momlint.tools.compose.secret_files import SecretsUpdate, secrets_update, write_secrets
+from momlint.tools.folders import opening
+from momlint.tools.folders.confirming import Confirmation, blamed_line, check_files
+from momlint.tools.folders.folder import Conflicts, Edits, Folder, Update, find_edits
+from momlint.tools.folders.owner import require_own_folder
+from momlint.tools.folders.target import Account, Edited, Printout, Refused, Target
 
 _STYLE: Final = ReportStyle("text", fail_on="error", notes="brief", shows_advice=True, policies=())
 
@@ -67,22 +64,21 @@ _SHOWN: Final = 5
 #: The most edited lines of a file that are shown.
 _SHOWN_LINES: Final = 12
 _CLIENTS: Final = ("producer", "consumer")
-_START_COMMAND: Final = "docker compose up --detach --wait --remove-orphans"
-#: What each key of ``tolerate`` lets fail, if no single machine can survive it.
-_LARGER_THAN_MACHINE: Final = {"zones": "a zone", "sites": "a site", "machines": "a machine"}
 
 
-def render_compose(
-    path: str, name: str | None, output: str | None, reading: ReadingOptions, *, allows_loss: bool
+def render_folder(
+    to: str, path: str, name: str | None, output: str | None, reading: ReadingOptions, *, allows_loss: bool
 ) -> int:
     """Write the files of the design at `path` to the folder `output`, and return the exit code."""
+    target: Target = importlib.import_module(f"momlint.tools.{to}.target").TARGET
     if not output:
-        raise UsageError("--to compose writes several files; name their folder with `-o`, such as `-o deploy`")
+        raise UsageError(f"--to {to} writes several files; name their folder with `-o`, such as `-o deploy`")
     if path == discover.STDIN:
-        raise UsageError("--to compose records the path of its design, so it cannot read standard input")
+        raise UsageError(f"--to {to} records the path of its design, so it cannot read standard input")
     try:
         with Progress() as progress:
-            return _render(topologies.run_of([path], reading), path, name, output, progress, allows_loss=allows_loss)
+            run = topologies.run_of([path], reading)
+            return _render(run, target, path, name, output, progress, allows_loss=allows_loss)
     except TooLarge:
         raise UsageError(f"{path}: this design has too many topic classes or paths; render a part of it") from None
     except OSError as error:
@@ -90,28 +86,30 @@ def render_compose(
         raise UsageError(problem, "no edit was lost; correct this, and run the command again") from error
 
 
-def _render(run: Run, path: str, name: str | None, output: str, progress: Progress, *, allows_loss: bool) -> int:
+def _render(
+    run: Run, target: Target, path: str, name: str | None, output: str, progress: Progress, *, allows_loss: bool
+) -> int:
     folder = Folder(output)
     progress("checking the design")
-    opened = _chosen_design(run, path, name)
+    opened = _chosen_design(run, target, path, name)
     _require_writable_size(opened)
     with run.on_all_cores():
         report = report_on(opened, replace(run.options, finds_root_causes=True))
     if report.verdict.status is not Status.PROVED:
         write(render_report(report, run.arguments, _STYLE).text)
-        write(not_proved())
+        write(f"Nothing was written, because `--to {target.name}` needs a proved design.\n")
         return exit_codes.FINDINGS
 
     progress("planning the files")
-    require_own_folder(folder, opened.topologies[0], run.options)
+    require_own_folder(folder, target.name, opened.topologies[0], run.options)
     design = design_of(opened.topologies[0], report.verdict.settings)
     try:
-        rendering = rendering_of(design, folder, run.options.max_bytes, allows_loss=allows_loss)
+        rendering = target.rendering_of(design, folder, run.options, allows_loss)
     except Refused as refused:
         write(refusal_text(design.loaded, refused.refusals))
         return exit_codes.FINDINGS
     except Edited as edited:
-        raise conflict_error(edited.conflicts, folder, edited.project) from None
+        raise conflict_error(edited.conflicts, folder, edited.printout) from None
     if text := refused_changes_text(design.loaded, rendering.changes, allows_loss=allows_loss):
         write(text)
         return exit_codes.FINDINGS
@@ -122,8 +120,8 @@ def _render(run: Run, path: str, name: str | None, output: str, progress: Progre
     confirmation = check(future)
     if confirmation.has_failed:
         without_owner = confirmation if future == unedited else check(unedited)
-        if without_owner.has_failed and rendering.project.refusals_if_failed:
-            write(refusal_text(design.loaded, rendering.project.refusals_if_failed))
+        if without_owner.has_failed and rendering.printout.refusals_if_failed:
+            write(refusal_text(design.loaded, rendering.printout.refusals_if_failed))
             return exit_codes.FINDINGS
         if without_owner.has_failed:
             raise own_fault(without_owner)
@@ -134,26 +132,13 @@ def _render(run: Run, path: str, name: str | None, output: str, progress: Progre
         return exit_codes.FINDINGS
 
     progress("writing the files")
-    secrets = secrets_update(folder, rendering.project)
-    written = Written(design, rendering, output, secrets, earlier_list=folder.list)
-    _write_folder(folder, rendering, secrets)
+    account = target.write(design, folder, rendering)
+    written = Written(design, rendering.printout, rendering.update, output, account)
     write(summary(written, report, confirmation))
     return exit_codes.OK
 
 
-def _write_folder(folder: Folder, rendering: Rendering, secrets: SecretsUpdate) -> None:
-    """Write the secrets and the owner's missing files before the files that refer to them."""
-    # With CRLF, a shell refuses a script, and some brokers read the CR as a part of a value.
-    folder.add_line(".gitattributes", "* text=auto eol=lf")
-    write_secrets(folder, secrets)
-    for file, text in rendering.project.owner_files.items():
-        folder.create(file, text.encode())
-    folder.write(rendering.contents, rendering.update, rendering.new_list)
-    mounted = {mount.path for service in rendering.project.services for mount in service.mounts}
-    folder.open_to_containers([*rendering.contents, *mounted_owner_files(folder, mounted)])
-
-
-def _chosen_design(run: Run, path: str, name: str | None) -> Opened:
+def _chosen_design(run: Run, target: Target, path: str, name: str | None) -> Opened:
     """Return the only design among the inputs, or the one called `name`. Broker files are no candidates."""
     if failures := [failure for failure in run.inputs.failures if not discover.is_nothing_found(failure)]:
         raise UsageError(*failures)
@@ -167,7 +152,7 @@ def _chosen_design(run: Run, path: str, name: str | None) -> Opened:
     units = without_included(units)
     designs: list[LoadedTopology] = []
     for opened in units:
-        designs += filter(_is_design, opened.topologies)
+        designs += (loaded for loaded in opened.topologies if _is_design(loaded, target))
     if designs:
         loaded = topologies.choose(designs, name, path)
         return Opened(loaded.source, [loaded])
@@ -175,13 +160,13 @@ def _chosen_design(run: Run, path: str, name: str | None) -> Opened:
     for opened in units:
         if opened.source.problems or _has_error(opened.topologies):
             return opened
-    products = joined([f"`{product}`" for product in PLANNED_PRODUCTS], "or")
-    raise UsageError(f"{path}: --to compose needs a topology file whose `routing.product` is {products}")
+    products = joined([f"`{product}`" for product in target.products], "or")
+    raise UsageError(f"{path}: --to {target.name} needs a topology file whose `routing.product` is {products}")
 
 
-def _is_design(loaded: LoadedTopology) -> bool:
+def _is_design(loaded: LoadedTopology, target: Target) -> bool:
     topology = loaded.topology
-    return topology is not None and topology.product in PLANNED_PRODUCTS and bool(topology.brokers)
+    return topology is not None and topology.product in target.products and bool(topology.brokers)
 
 
 def _has_error(candidates: Sequence[LoadedTopology]) -> bool:
@@ -202,18 +187,19 @@ def _require_writable_size(opened: Opened) -> None:
 
 
 class Written(NamedTuple):
-    """A rendering that is now in `folder`. `earlier_list` has no files if that folder is new."""
+    """A printout that is now in `folder`."""
 
     design: Design
-    rendering: Rendering
+    printout: Printout
+    update: Update
     folder: str
-    secrets: SecretsUpdate
-    earlier_list: FileList
+    account: Account
 
 
 def summary(written: Written, report: Report, confirmation: Confirmation) -> str:
     """Return the output of a successful run. `report` concerns the design, and `confirmation` its files."""
-    of_clients = _client_settings(report, written.rendering.project)
+    account = written.account
+    of_clients = _client_settings(report, written.printout)
     of_design = shown_verdict(report)
     lists = [
         TitledList("Not checked", tuple(Item(text) for text in _unchecked_parts(confirmation))),
@@ -223,64 +209,34 @@ def summary(written: Written, report: Report, confirmation: Confirmation) -> str
     ]
     width = columns() or PAGE_WIDTH
     claims = text_lines(WordedVerdict("", of_design.outcome, (), of_design.entries, of_design.details), width)
-    lines = [*_changes(written, confirmation), *_next_steps(written)]
+    lines = [*account.warnings, *_changes(written, confirmation), *account.sentences]
     worded = WordedVerdict("", "", lists=tuple(titled for titled in lists if titled.items))
     _, *list_lines = text_lines(worded.cleaned(_shown), width)
     file = shell_word(written.design.loaded.source.file)
     if general := general_line(of_design, f"momlint check --verbose {file}"):
         list_lines.append(_shown(general))
-    # The command names the file of a key, which must not be masked like a key.
-    command = f"  {written.rendering.project.publish_command}"
-    return _text([*claims, *(printable(line) if line == command else _shown(line) for line in lines), *list_lines])
+    command = [printable(f"  {account.command}")] if account.command else []
+    return _text([*claims, *map(_shown, lines), *command, *list_lines])
 
 
-def _client_settings(report: Report, project: Project) -> Sequence[Setting]:
+def _client_settings(report: Report, printout: Printout) -> Sequence[Setting]:
     """Return what the clients must set, with the names that the folder keeps."""
-    replaced = {setting.name for setting in project.client_settings}
+    replaced = {setting.name for setting in printout.client_settings}
     listed_ones = (setting for setting in report.verdict.settings if setting.where.kind in _CLIENTS)
-    return merged_settings([*(each for each in listed_ones if each.name not in replaced), *project.client_settings])
+    return merged_settings([*(each for each in listed_ones if each.name not in replaced), *printout.client_settings])
 
 
 def _changes(written: Written, confirmation: Confirmation) -> Iterator[str]:
-    """Yield what the run has done to the folder, and what that means for brokers that already run."""
-    project, update, folder = written.rendering.project, written.rendering.update, written.folder
-    earlier = written.earlier_list
-    if earlier.is_format_1:
-        yield "The brokers now require TLS and a certificate. After their next start, no client connects without one."
+    """Yield what the run has done to the folder."""
+    update, files = written.update, counted(written.account.files, "file")
     checked = ", and checked them against the design" if confirmation.is_proved else ""
-    yield f"Wrote {counted(len(project.files), 'file')} for {project.summary} to `{folder}`{checked}."
+    yield f"Wrote {files} for {written.printout.summary} to `{written.folder}`{checked}."
     if update.removed:
         yield f"Removed {listed([*update.removed])}, which the design no longer needs."
     if update.kept:
         yield f"Kept your edits in {listed(update.kept)}. The check included them."
     if update.abandoned:
         yield f"Kept your edits in {listed(update.abandoned)}, which the design no longer needs."
-    if earlier.plan and written.secrets.has_new_authority:
-        yield "Made a new certificate authority, because this copy of the folder had none."
-        yield f"Running brokers and their clients need the new files, unless you restore `{SECRETS_FOLDER}` instead."
-    yield from written.secrets.notes
-    yield from project.notes
-
-
-def _next_steps(written: Written) -> Iterator[str]:
-    project, folder = written.rendering.project, written.folder
-    if written.earlier_list.files:
-        yield from next_start(written.rendering.changes, written.rendering.new_list.plan)
-        yield f"Apply it with `{_START_COMMAND}` in `{folder}`."
-    elif project.services:
-        yield f"This is a new project, so its brokers start empty. Start them with `{_START_COMMAND}` in `{folder}`."
-    if not project.services:
-        return
-    tolerate = written.design.topology.tolerate
-    if losses := [noun for key, noun in _LARGER_THAN_MACHINE.items() if tolerate and key in tolerate.key_places]:
-        lost = joined(losses, "or")
-        yield f"Compose runs all brokers on one machine, so they cannot survive the loss of {lost}."
-    sentence = f"Clients log in with the certificates in `{folder.rstrip('/')}/{SECRETS_FOLDER}`, which Git ignores."
-    if project.publish_command:
-        yield f"{sentence} To try one, run this in `{folder}`:"
-        yield f"  {project.publish_command}"
-    else:
-        yield sentence
 
 
 def _unchecked_parts(confirmation: Confirmation) -> list[str]:
@@ -326,16 +282,16 @@ def broken_by_owner(folder: str) -> str:
     return _text([_shown(f"Nothing was written. The design is proved, but your settings in `{folder}` break it.")])
 
 
-def conflict_error(conflicts: Conflicts, folder: Folder, project: Project) -> UsageError:
+def conflict_error(conflicts: Conflicts, folder: Folder, printout: Printout) -> UsageError:
     """Return the error for a run that would lose an edit, or a file that momlint did not write."""
     paths = [folder.located(path) for path in (*conflicts.edited, *conflicts.foreign)]
     lines = [f"nothing was written, because that would replace {listed(paths)}"]
     for path, present in islice(conflicts.edited.items(), _SHOWN):
         digests = {folder.list.files[path], folder.list.earlier_files.get(path, "")}
-        edits = find_edits(present, project.files[path].encode(), digests)
+        edits = find_edits(present, printout.files[path].encode(), digests)
         what = "your edits in" if edits.are_exact else "your edits and the changes of the design in"
         lines += (f"{what} {folder.located(path)}:", *_edited_lines(present, edits))
-        target = OVERRIDE_FILE if path == COMPOSE_FILE else project.settings_file
+        target = printout.settings_file_for(path)
         # A list of format 1 has no plan, so the run needs the original file.
         step = "undo these edits" if folder.list.is_format_1 else f"remove {folder.located(path)}"
         lines.append(f"move your settings to {folder.located(target)}, {step}, and run again")
@@ -355,11 +311,6 @@ def _edited_lines(present: bytes, edits: Edits) -> list[str]:
         rows += (f"{'':>6} - {line.decode().rstrip()}" for line in change.written)
     shown = [_shown(row)[:WIDTH] for row in rows[:_SHOWN_LINES]]
     return [*shown, f"  and {len(rows) - _SHOWN_LINES:,} more"] if len(rows) > _SHOWN_LINES else shown
-
-
-def not_proved() -> str:
-    """Return the line that follows the report about a design without a proof."""
-    return "Nothing was written, because `--to compose` needs a proved design.\n"
 
 
 def refusal_text(loaded: LoadedTopology, refusals: Sequence[Refusal]) -> str:
