@@ -17,6 +17,14 @@ wildcard entry, a further item has the ends and the filters of that link. ``as``
 where a prefix may have changed it:
 
     {"topic": "plant/#", "as": "east/plant/#", "link": ["hub", "lake"], "filters": [{"filter": "east/plant/orders"}]}
+
+An entry can hide more than its example:
+
+- A finding about a store, a queue or a broken link records all routes of its entries. So does a routed finding about
+  several failures at once, because it shows only one combination.
+- If a route loses or delays some topics in normal operation, the entry also hides that fault for its other topics in
+  a failure. A further leak is still reported.
+- A finding about a specification has no ``faults``, so its subject alone decides.
 """
 
 from __future__ import annotations

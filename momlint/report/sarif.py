@@ -5,6 +5,9 @@ results, and a notification counts the rest. It also limits the description of a
 Fingerprints do not depend on line numbers.
 
 `line_hashes` computes ``primaryLocationLineHash``, GitHub's fingerprint for the line of a result.
+
+That fingerprint is a hash of the 100 characters from the start of the line, so its reader could test guesses of a
+password there. momlint therefore hashes masked lines, and its Action gives the upload an empty ``checkout_path``.
 """
 
 from __future__ import annotations

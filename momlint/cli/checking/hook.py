@@ -1,6 +1,10 @@
 """Implements ``check --deletions``, which the pre-commit hook runs with the changed files after its options.
 
 pre-commit passes no deleted file, and does not separate the files from the options.
+
+The hook checks everything if a commit deletes or renames a file, or changes momlint's own settings, baseline, rules or
+variables. It prints one report for each nearest ``momlint.toml``, and ``--output`` keeps the one with the worst result.
+A finding can repeat if pre-commit splits a large commit into batches.
 """
 
 from __future__ import annotations

@@ -6,6 +6,10 @@ and that the brokers' files lack.
 The sites and zones of a cluster must be those to which Kubernetes pins its pods. A proof about ``sites`` takes each
 server's site from the file. If the manifests pin a standby cluster to a zone of the primary's site, the loss of that
 site takes both.
+
+A group or a scenario may name a designed server. It stands for the deployed server of that name, or else for the next
+one, rack by rack. If ``among`` names only clusters that the design writes as one broker, and the design lists the
+servers of others, each named cluster fails as a whole.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Show all the brokers that the violated routes of a scenario affect. The path of a finding is only one example."""
+"""Show all the brokers that the violated routes of a scenario affect. The path of a finding is only one example.
+
+The tag "stream unreachable" means that a broker's stream is down or cut off from the publishers, or that its
+subscribers cannot reach a stream. The tag of a stack has a count if it concerns only some of its brokers.
+"""
 
 from __future__ import annotations
 

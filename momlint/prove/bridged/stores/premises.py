@@ -3,6 +3,15 @@
 For example, ``brokers: 1`` assumes that servers fail separately, but an affinity rule puts two on one machine.
 `cluster_contradictions` finds such cases. `missed_subscribers` checks the leaf clusters of NATS whose hub is a cluster
 too.
+
+A contradicted assumption makes the result ``Incomplete`` (MOM816). The other cases that a run reports in this way are:
+
+- A Kafka cluster before 3.7 has fewer replicas of a topic than its ``min_insync_replicas``.
+- A Strimzi cluster has too few ZooKeeper servers to keep a majority after the tolerated machines or zones. Their
+  placement is not checked, and the ZooKeeper servers of other packagings are not counted.
+- A covered failure takes an Artemis primary with so many other primaries that its backup cannot win the vote.
+- EMQX has so low a ``durable_storage.messages.replication_factor`` that a covered failure can take a majority of the
+  replicas of a durable session.
 """
 
 from __future__ import annotations
