@@ -100,21 +100,6 @@ UNSTATED: Final = {
 }
 
 
-def known_conditions() -> dict[str, dict[str, str]]:
-    """Return the wording of every condition by its name, under the headings of the manual's table."""
-    particular: dict[str, str] = {}
-    general: dict[str, str] = {}
-    for name, wording in sorted(CONDITIONS.items()):
-        table = general if wording.is_general else particular
-        table[name] = f"{wording.sentence}. {wording.reason}."
-    return {
-        "Each link": {name: singular for name, (singular, _) in LINK_CONDITIONS.items()},
-        "Each service": {name: singular for name, (singular, _) in CLIENT_CONDITIONS.items()},
-        "What the proof assumes, and why": particular,
-        "General assumptions, which only `--verbose` prints": general,
-    }
-
-
 def assumed_by_claims(report: Report, names: Names) -> list[Caveat]:
     """Return a sentence for each assumption of a verdict that claims something."""
     verdict, proof = report.verdict, report.proof
