@@ -332,7 +332,7 @@ class Cluster(NamedTuple):
     product: str = ""
     #: Whether the topology file that declares it accepts its loss, also in a scenario.
     is_unprotected: bool = False
-    #: Whether it is one broker to which a design with zones gives none.
+    #: Whether a design with zones writes it as one broker, and gives it none.
     is_outside_zones: bool = False
     #: What its product calls a member.
     server_noun: str = "broker"

@@ -221,14 +221,26 @@ def _is_about(setting: Setting, key: str) -> bool:
 
 def _key_in(flow: MirrorFlow, setting: Setting) -> str | None:
     """Return the key under which a flow states a setting."""
+    if (storage := _storage_key(setting)) is not None:
+        return storage if storage in flow.settings else None
     return max(filter(partial(_is_about, setting), flow.settings), key=len, default=None)
+
+
+def _storage_key(setting: Setting) -> str | None:
+    """Return the key of a setting about the replicas of the workers' own topics, or None for any other setting."""
+    return next(filter(partial(_is_about, setting), (topic.replicas.name for topic in facts.MIRROR_STORAGE)), None)
 
 
 def _flow_has(flow: MirrorFlow, setting: Setting) -> bool:
     is_about = partial(_is_about, setting)
     if is_about(facts.MIRROR_TOPICS.name) or is_about(facts.MIRROR_EXCLUDED_TOPICS.name):
         return True  # The comparison of the filters reports each difference.
-    if any(is_about(topic.replicas.name) for topic in facts.MIRROR_STORAGE):
+    storage = _storage_key(setting)
+    if storage is not None and flow.connector is not None:
+        # Kafka Connect keeps those topics only at its target. A prefix is the name of a cluster.
+        if setting.name == f"{flow.source}.{storage}":
+            return True
+    elif storage is not None:
         # The workers' topics are stores, and the checks judge those whose replicas the files show.
         own_topics = [created for created in flow.creates if created.name]
         return bool(own_topics) and all(created.factor is not None for created in own_topics)

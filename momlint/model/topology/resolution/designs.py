@@ -311,7 +311,7 @@ def as_designed(context: ResolutionContext, clusters: Sequence[Cluster]) -> Iter
         if cluster.name in context.origins.members:
             is_shared = cluster.has_shared_address or bool(cluster.advertises_to)
             yield cluster._replace(has_shared_address=is_shared, is_unprotected=cluster.name in unprotected)
-        elif cluster.name in without_zone and len(cluster.members) == 1:
+        elif cluster.name in without_zone and (len(cluster.members) == 1 or cluster.placement is not None):
             yield cluster._replace(is_outside_zones=True)
         else:
             yield cluster

@@ -518,11 +518,12 @@ def placed_by_design(context: ResolutionContext, clusters: Sequence[Cluster]) ->
 def _fails_as_a_whole(context: ResolutionContext, cluster: Cluster, brokers: Collection[str]) -> bool:
     """Return whether a deployed cluster fails with a site in which the file puts all its members.
 
-    Outside Kubernetes, a design may also write the cluster as one broker.
+    A design may also write the cluster as one broker. On Kubernetes, that broker must be among the labelled `brokers`.
     """
     if cluster.name in context.origins.members:
         return context.is_design or cluster.name in brokers
-    return context.is_design and cluster.placement is None and not cluster.is_plain_broker
+    is_placed = cluster.placement is None or cluster.name in brokers
+    return context.is_design and is_placed and not cluster.is_plain_broker
 
 
 def _unmatched_servers(name: str, cluster: Cluster, key: str, place: Place) -> Draft:

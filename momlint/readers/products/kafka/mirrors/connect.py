@@ -19,6 +19,7 @@ from typing import Final, NamedTuple
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem, Related
+from momlint.model.facts.settings import MIRROR_STORAGE
 from momlint.model.network.applications import ClientSession
 from momlint.model.network.hop_facts import SizeLimit
 from momlint.model.network.locations import At, Token
@@ -176,6 +177,14 @@ class _Reader(FlowReader):
         if scalar is None and key in ("source.cluster.alias", "target.cluster.alias"):
             scalar = config.at["connector.class"].with_value(key.partition(".")[0])
         return None if scalar is None else self.located(scalar)
+
+    def kept_settings(self, flow: str) -> Iterator[tuple[str, Token]]:
+        """Add the replicas of the worker's own topics, unless it leaves them to the brokers with -1."""
+        yield from super().kept_settings(flow)
+        for topic in MIRROR_STORAGE:
+            value = self.value(flow, WORKER + topic.replicas.name)
+            if value is not None and value.text.strip().isdecimal():
+                yield topic.replicas.name, Token(value.text.strip(), value.at)
 
     def has_own_topics(self, flow: str) -> bool:
         return "topics" in self.configs[flow]

@@ -188,6 +188,8 @@ class MirrorFlow(NamedTuple):
     #: Those of `_KEPT_KEYS` that it states, and whether it can have no others.
     settings: Mapping[str, Token] = {}
     has_all_settings: bool = True
+    #: The source's alias.
+    source: str = ""
 
 
 class IdleWorkers(NamedTuple):
@@ -364,6 +366,7 @@ class FlowReader(ABC):
             creates=creates,
             settings=dict(self.kept_settings(flow)),
             has_all_settings=not self.partial,
+            source=source_alias,
         )
 
     def kept_settings(self, flow: str) -> Iterator[tuple[str, Token]]:

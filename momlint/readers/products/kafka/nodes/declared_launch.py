@@ -13,6 +13,7 @@ from typing import Final
 from momlint.base.drives import nearness
 from momlint.base.phrasing import listed, phrase
 from momlint.findings import Problem, Related
+from momlint.model.facts.settings import KAFKA_SHARE_GROUPS
 from momlint.model.facts.stores import Location
 from momlint.model.facts.topic_defaults import DEFAULT_KEYS
 from momlint.model.network.model import Listener, Node
@@ -35,6 +36,9 @@ _USER_LOGINS: Final = ("tls", "scram-sha-512")
 #: A finding locates this many users.
 _MAX_RELATED: Final = 5
 
+#: The proof of a design may need these.
+_OF_SHARE_GROUPS = {setting.name for setting in KAFKA_SHARE_GROUPS if setting}
+
 
 def launch_declared(broker: BrokerBuilder, cluster: DeclaredCluster, requests: Sequence[ApiRequest]) -> BrokerBuilder:
     """Fill in `broker` from a cluster that an operator or chart declares, and return it.
@@ -53,7 +57,7 @@ def launch_declared(broker: BrokerBuilder, cluster: DeclaredCluster, requests: S
     for listener in cluster.listeners:
         is_alike = logins.get(listener.port, listener.authentication) == listener.authentication
         logins[listener.port] = listener.authentication if is_alike else None
-    modelled = cluster.settings.keys() if cluster.service else DEFAULTS.keys() | DEFAULT_KEYS
+    modelled = cluster.settings.keys() if cluster.service else DEFAULTS.keys() | DEFAULT_KEYS | _OF_SHARE_GROUPS
     settings = {key: value.sourced() for key, value in cluster.settings.items() if key in modelled}
     for value in settings.values():
         broker.at(value)

@@ -81,7 +81,8 @@ def worker_settings(cluster: KubernetesCluster, owner: KubernetesObject, client:
         return Table()
     settings = own | {f"producer.{key}": value for key, value in own.items()}
     for key in config:
-        if key.startswith("producer.") and (setting := stated(config, key)):
+        is_kept = key.startswith("producer.") or key.endswith(".storage.replication.factor")
+        if is_kept and (setting := stated(config, key)):
             settings[key] = setting
     for field, key, suffix in _WORKER_NAMES:
         default = own[SERVERS].with_value(DEFAULT_GROUPS[owner.kind] + suffix)
