@@ -8,7 +8,6 @@ block at the edited line. `--draw` picks edits that change no promise, and print
 brokers. `--keep` saves the edited project of each printed example.
 """
 
-import argparse
 import random
 import re
 import shutil
@@ -22,13 +21,13 @@ from momlint.findings.verdict import Status
 from momlint.report.causes import by_cause
 from tests.deployments.designs.round_trip import (
     COMPARED,
-    PRODUCTS,
-    SOURCES,
     check,
     design_text,
     findings_beyond,
     lost_promises,
+    parsed,
     round_trip,
+    series_parser,
 )
 from tests.support.repositories import write
 
@@ -214,23 +213,20 @@ def _described(design, edit):
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("product", choices=PRODUCTS)
-    parser.add_argument("--first", type=int, default=0, help="the first seed")
+    parser = series_parser(__doc__)
     parser.add_argument("--designs", type=int, default=1, help="the number of confirmed designs")
-    parser.add_argument("--source", choices=SOURCES, default="plain", help="the generator of the designs")
     parser.add_argument("--only", default="", help="a regular expression for the path and the text of a line")
     parser.add_argument("--base", type=int, default=0, help="the number of findings to check again with --base")
     parser.add_argument("--draw", type=int, default=0, help="the number of edits to draw for real brokers")
     parser.add_argument("--keep", type=Path, help="a folder for the edited projects")
-    arguments = parser.parse_args()
+    arguments = parsed(parser)
     if arguments.draw and not arguments.keep:
         parser.error("--draw needs --keep")
     series, seed, designs = _Series(arguments), arguments.first, 0
     with tempfile.TemporaryDirectory() as parent:
         while designs < arguments.designs:
             text, folder = design_text(arguments.product, seed, arguments.source), Path(parent, str(seed))
-            trip = round_trip(text, folder)
+            trip = round_trip(text, folder, arguments.to)
             if trip.outcome == "confirmed":
                 series.run(_Design(seed, text, trip.files, folder))
                 designs += 1

@@ -3,14 +3,17 @@
 Run many seeds in one process with
 
     python -m tests.deployments.designs.round_trip PRODUCT --seeds 500 --keep /tmp/disagreements
+    python -m tests.deployments.designs.round_trip kafka --to strimzi --source detailed --seeds 500
 
-It prints each disagreement and the counts. `--keep` saves the design and the files of each disagreement.
+It prints each disagreement, the causes of the refusals and the counts. `--keep` saves the design and the files of each
+disagreement.
 """
 
 import argparse
 import importlib
 import json
 import random
+import re
 import shutil
 import tempfile
 import traceback
@@ -26,19 +29,23 @@ from momlint.model.topology.load import load_source
 from momlint.plan.design import design_of
 from momlint.readers.interface import link_design
 from momlint.source.reader import read_any
-from momlint.tools.compose.printing import completed, printed
+from momlint.tools.compose import printing as compose
 from momlint.tools.folders.target import Numbers, Refused
-from tests.deployments.designs.variations import vary
+from momlint.tools.strimzi import printing as strimzi
+from tests.deployments.designs.variations import add_kafka_details, vary
 from tests.reference import cluster_generator
 from tests.support.repositories import write
 
 PRODUCTS = ("mosquitto", "kafka", "rabbitmq", "nats")
 #: The generators: those of `tests.support.designs`, the same with `variations`, and the clusters of the reference.
-SOURCES = ("plain", "varied", "reference")
+#: A `detailed` design has the keys that only Kafka has, and every second one is also varied.
+SOURCES = ("plain", "varied", "detailed", "reference")
+TARGETS = ("compose", "strimzi")
 COMPARED = "deployment: deploy\ndesign: true\n"
 CLIENTS = ("producer", "consumer")
-#: This limit takes no promise away. It is what the comparison itself leaves out.
-_LIMITS_OF_COMPARISON = {"built-in-topics"}
+#: These limits take no promise away. They are what the comparison itself leaves out. The proof about a Strimzi cluster
+#: takes the zones from the affinities of its pods, and does not match those pods with the servers of the design.
+_LIMITS_OF_COMPARISON = {"compose": {"built-in-topics"}, "strimzi": {"built-in-topics", "designed-members"}}
 
 
 class Trip(NamedTuple):
@@ -57,7 +64,9 @@ def design_text(product, seed, source="plain"):
     else:
         generated = importlib.import_module(f"tests.support.designs.{product}").random_design(chance)
     document = json.loads(json.dumps(generated))  # Its entries then share no list.
-    if source == "varied":
+    if source == "detailed":
+        add_kafka_details(document, chance)
+    if source == "varied" or (source == "detailed" and chance.random() < 0.5):
         vary(document, chance)
     return yaml.safe_dump(document, sort_keys=False, default_flow_style=None)
 
@@ -66,7 +75,13 @@ def check(folder, **options):
     return momlint.check(Path(folder, "topology.yaml"), root=folder, engine="graph", jobs=1, **options)
 
 
-def round_trip(text, folder):
+def printout(design, target):
+    if target == "strimzi":
+        return strimzi.printed(design, Numbers())
+    return compose.completed(compose.printed(design, Numbers()), "design", {})
+
+
+def round_trip(text, folder, target="compose"):
     """Write a design and its files to an empty folder, and compare the two verdicts."""
     write({"topology.yaml": text}, folder)
     alone = check(folder)
@@ -74,7 +89,7 @@ def round_trip(text, folder):
         return Trip("not proved")
     (loaded,) = load_source(read_any(text.encode(), str(Path(folder, "topology.yaml"))), link_design=link_design)
     try:
-        project = completed(printed(design_of(loaded, alone.verdict.settings), Numbers()), "design", {})
+        project = printout(design_of(loaded, alone.verdict.settings), target)
     except Refused as refused:
         return Trip("refused", tuple(refusal.reason for refusal in refused.refusals))
     files = project.files | project.owner_files
@@ -85,12 +100,10 @@ def round_trip(text, folder):
     if deployed.verdict.status is not Status.PROVED:
         details.append(f"the verdict is {deployed.verdict.status}")
     else:
-        details += lost_promises(alone.verdict, deployed.verdict, _clusters_of(loaded))
+        external = {broker.id for broker in loaded.topology.brokers if broker.external}
+        details += lost_promises(alone.verdict, deployed.verdict, _clusters_of(loaded), target, external)
         # The files cannot have the settings of a part that was left out.
-        if not (
-            any("leave out" in note for note in project.notes)
-            or any(broker.external for broker in loaded.topology.brokers)
-        ):
+        if not (external or any("leave out" in note for note in project.notes)):
             unwritten = (setting for setting in deployed.verdict.settings if setting.where.kind not in CLIENTS)
             details += (f"lists `{setting.name}` for {setting.where}" for setting in unwritten)
     return Trip("disagrees" if details else "confirmed", tuple(details), files)
@@ -104,8 +117,11 @@ def findings_beyond(before, after):
             yield f"{finding.code} {Path(finding.file).name}:{finding.span.start.line}: {finding.message}"
 
 
-def lost_promises(before, after, cluster_of):
-    """Describe what the verdict `after` promises less than `before`. `cluster_of` has the cluster of each server."""
+def lost_promises(before, after, cluster_of, target="compose", external=frozenset()):
+    """Describe what the verdict `after` promises less than `before`.
+
+    `cluster_of` has the cluster of each server. No file shows the size of an `external` cluster.
+    """
 
     def clusters(names):
         return {cluster_of.get(name, name) for name in names}
@@ -145,7 +161,10 @@ def lost_promises(before, after, cluster_of):
         return {(setting.name, setting.value, name) for setting in settings for name in setting.where.names}
 
     def limits(verdict):
-        return {limit.name for limit in verdict.limits} - _LIMITS_OF_COMPARISON
+        def is_external_size(limit):
+            return limit.name == "unknown-cluster-size" and external.issuperset(limit.subjects)
+
+        return {limit.name for limit in verdict.limits if not is_external_size(limit)} - _LIMITS_OF_COMPARISON[target]
 
     losses = {
         "does not prove": proved(before) - with_written_keys(proved(after)),
@@ -163,21 +182,35 @@ def _clusters_of(loaded):
     return {member.name: cluster for cluster, members in loaded.origins.members.items() for member in members}
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+def series_parser(description):
+    """Return a parser with the arguments that choose the designs and their files. Call it with `parsed`."""
+    parser = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("product", choices=PRODUCTS)
+    parser.add_argument("--to", choices=TARGETS, default="compose", help="the target of `render`")
     parser.add_argument("--first", type=int, default=0, help="the first seed")
-    parser.add_argument("--seeds", type=int, default=20, help="the number of proved designs")
     parser.add_argument("--source", choices=SOURCES, default="plain", help="the generator of the designs")
-    parser.add_argument("--keep", type=Path, help="a folder for the disagreements")
+    return parser
+
+
+def parsed(parser):
     arguments = parser.parse_args()
     if (arguments.product, arguments.source) == ("mosquitto", "reference"):
         parser.error("the reference generates clusters, and Mosquitto has none")
-    counts, seed = Counter(), arguments.first
+    if arguments.product != "kafka" and (arguments.to == "strimzi" or arguments.source == "detailed"):
+        parser.error("--to strimzi and --source detailed need the product kafka")
+    return arguments
+
+
+def main():
+    parser = series_parser(__doc__)
+    parser.add_argument("--seeds", type=int, default=20, help="the number of proved designs")
+    parser.add_argument("--keep", type=Path, help="a folder for the disagreements")
+    arguments = parsed(parser)
+    counts, causes, seed = Counter(), Counter(), arguments.first
     while counts.total() - counts["not proved"] < arguments.seeds:
         with tempfile.TemporaryDirectory() as folder:
             try:
-                trip = round_trip(design_text(arguments.product, seed, arguments.source), folder)
+                trip = round_trip(design_text(arguments.product, seed, arguments.source), folder, arguments.to)
             except Exception:  # noqa: BLE001  The series goes on, and reports the crash.
                 trip = Trip("disagrees", (traceback.format_exc(limit=-3),))
             if trip.outcome in ("disagrees", "refused"):
@@ -186,8 +219,12 @@ def main():
                 kept = arguments.keep / f"{arguments.product}-{seed}"
                 shutil.rmtree(kept, ignore_errors=True)
                 shutil.copytree(folder, kept)
+        if trip.outcome == "refused":
+            causes[re.sub("`[^`]*`", "…", trip.details[0])] += 1
         counts[trip.outcome] += 1
         seed += 1
+    for cause, count in causes.most_common():
+        print(f"refused, {count} x {cause}")
     print(f"{arguments.product}, seeds {arguments.first} to {seed - 1}: {dict(sorted(counts.items()))}")
     return 1 if counts["disagrees"] else 0
 

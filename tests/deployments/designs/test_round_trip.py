@@ -3,7 +3,7 @@
 import pytest
 
 from momlint.cli.drafting.starters import starter
-from tests.deployments.designs.round_trip import PRODUCTS, check, design_text, round_trip
+from tests.deployments.designs.round_trip import PRODUCTS, TARGETS, check, design_text, round_trip
 from tests.support.budget import seeds
 
 pytestmark = pytest.mark.slow
@@ -22,6 +22,30 @@ def test_four_in_five_random_designs_render_and_all_of_those_are_confirmed(produ
     assert {seed: trip.details for seed, trip in trips.items() if trip.outcome == "disagrees"} == {}
     outcomes = [trip.outcome for trip in trips.values()]
     assert outcomes.count("confirmed") >= max(4 * outcomes.count("refused"), len(outcomes) / 2)
+
+
+def test_the_strimzi_files_of_the_starter_are_confirmed(tmp_path):
+    assert round_trip(starter("kafka"), tmp_path, "strimzi")[:2] == ("confirmed", ())
+
+
+def test_the_strimzi_files_of_random_designs_are_confirmed(tmp_path):
+    texts = {seed: design_text("kafka", seed, "detailed") for seed in seeds(8)}
+    trips = {seed: round_trip(text, tmp_path / str(seed), "strimzi") for seed, text in texts.items()}
+    assert {seed: trip.details for seed, trip in trips.items() if trip.outcome == "disagrees"} == {}
+    outcomes = [trip.outcome for trip in trips.values()]
+    assert outcomes.count("confirmed") >= max(9 * outcomes.count("refused"), len(outcomes) / 2)
+
+
+@pytest.mark.parametrize("target", TARGETS)
+def test_an_external_cluster_may_state_its_version(target, tmp_path):
+    text = """\
+momlint: 1
+routing: {product: kafka}
+brokers: {shop: {}, partner: {external: true, hosts: [partner.example], version: "3.9"}}
+links: [{from: shop, to: partner}]
+topics: {orders: {publishers: [shop], subscribers: [partner], arrives_as: shop.orders}}
+"""
+    assert round_trip(text, tmp_path, target)[:2] == ("confirmed", ())
 
 
 def test_a_moved_subscriber_needs_the_retention_only_of_the_topics_that_get_its_records(tmp_path):

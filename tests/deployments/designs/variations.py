@@ -1,4 +1,4 @@
-"""Adds the keys that all products share to a generated design. The result need not be proved."""
+"""Adds further keys to a generated design. The result need not be proved."""
 
 import re
 
@@ -6,7 +6,7 @@ _EVERY_TOPIC = {"mosquitto": "#", "rabbitmq": "#", "nats": ">", "kafka": "*"}
 
 
 def vary(document, random):
-    """Apply one to three variations to a document."""
+    """Apply one to three variations to a document of any product."""
     for variation in random.sample(_VARIATIONS, random.randint(1, 3)):
         variation(document, random)
     return document
@@ -153,3 +153,110 @@ _VARIATIONS = [
     _add_idle_broker,
     _forbid_transit,
 ]
+
+
+#: Settings of Kafka's topics, with values that people choose.
+_TOPIC_SETTINGS = {
+    "retention.ms": ["14d", "45d", 2592000000, "5184000000", -1],
+    "retention.bytes": [-1, 10737418240],
+    "cleanup.policy": ["delete", "delete", "compact", "compact,delete"],
+    "compression.type": ["zstd", "lz4", "producer"],
+    "max.message.bytes": [2097152, "8388608"],
+    "message.timestamp.type": ["CreateTime", "LogAppendTime"],
+    "segment.ms": ["1d", 3600000],
+    "min.cleanable.dirty.ratio": [0.1],
+    "unclean.leader.election.enable": [False],
+}
+
+
+def add_kafka_details(document, random):
+    """Give a Kafka document settings of topics, and other places for its clusters. Each detail has its own chance."""
+    for detail, share in _KAFKA_DETAILS.items():
+        if random.random() < share:
+            detail(document, random)
+
+
+def _add_config(document, random):
+    for key, entry in document["topics"].items():
+        if "?" not in key and random.random() < 0.7:
+            settings = random.sample([*_TOPIC_SETTINGS], random.randint(1, 3))
+            entry["config"] = {setting: random.choice(_TOPIC_SETTINGS[setting]) for setting in settings}
+
+
+def _add_partitions(document, random):
+    for _, entry in _delivered(document):
+        entry["partitions"] = random.choice([3, 6, 24])
+
+
+def _add_owners(document, random):
+    for _, entry in _delivered(document):
+        entry |= {"owner": random.choice(["payments", "Team: data"]), "description": "One record for each event."}
+
+
+def _add_version(document, random):
+    # Strimzi 1.4 no longer runs the last one.
+    version = random.choice(["4.4", "4.4.0", "4.3", "4.3.1", "4.1"])
+    for entry in _brokers(document).values():
+        entry["version"] = version
+
+
+def _share_site(document, random):
+    """Put all clusters into one site, or into none."""
+    if "takeover" in document.get("failures", {}):
+        return
+    is_stated = random.random() < 0.5
+    for entry in _brokers(document).values():
+        del entry["site"]
+        if is_stated:
+            entry["site"] = "cloud"
+        if "zone" in entry:
+            entry["zone"] = f"eu-west-1{entry['zone'][-1]}"
+
+
+def _drop_zones(document, _):
+    for entry in _brokers(document).values():
+        entry.pop("zone", None)
+        entry.pop("rack", None)
+    for level in document.get("failures", {}).get("tolerate", ()):
+        if "zones" in level:
+            level["brokers"] = level.pop("zones")
+
+
+def _stretch_cluster(document, _):
+    """Make each zone a site."""
+    for entry in _brokers(document).values():
+        if "zone" in entry:
+            entry["site"] = entry["zone"]
+
+
+def _add_brokers(document, random):
+    """Give each server of a cluster that holds replicas a neighbour without a vote."""
+    brokers = document["brokers"]
+    clusters = sorted({entry["cluster"] for entry in brokers.values() if "cluster" in entry})
+    cluster = random.choice(clusters or [None])
+    for name, entry in [*brokers.items()]:
+        if clusters and entry.get("cluster") == cluster and "broker" in entry.get("roles", ["broker"]):
+            entry.setdefault("roles", ["broker", "controller"])
+            brokers[f"{name}2"] = entry | {"roles": ["broker"]}
+
+
+def _make_cluster_external(document, random):
+    if len(ends := _ends(document)) > 1:
+        end = random.choice(ends)
+        for name, entry in _brokers(document).items():
+            if entry.get("cluster", name) == end:
+                entry |= {"external": True, "hosts": [f"{name}.example.net"]}
+
+
+#: The share of the designs that gets each detail, if it fits their shape.
+_KAFKA_DETAILS = {
+    _add_config: 0.6,
+    _add_partitions: 0.4,
+    _add_owners: 0.2,
+    _add_version: 0.15,
+    _share_site: 0.35,
+    _drop_zones: 0.15,
+    _stretch_cluster: 0.05,
+    _add_brokers: 0.2,
+    _make_cluster_external: 0.2,
+}

@@ -164,7 +164,10 @@ def read_facts(
         # An unknown broker is reported below, so its keys are not validated.
         if entry is not None and (entry.external or name in configured or name in implied):
             is_configured = name in configured and not (entry.external and name in only_named)
-            for key, message in _misplaced(name, entry, is_configured=is_configured, is_router=name in routers):
+            misplaced = _misplaced(
+                name, entry, is_configured=is_configured, is_router=name in routers, in_design=is_whole
+            )
+            for key, message in misplaced:
                 reject(broker_key_place(number, name, key), message, f"remove `{key}`")
             version = read_version(entry.version, version_place(number, name), reject, "the topology file")
             versions.update({node.broker: version for node in configured.get(name, ()) if version.numbers})
@@ -264,14 +267,16 @@ def _with_clusters(nodes: Mapping[str, list[NodeId]], parts: Sequence[Deployment
     return {**nodes, **{name: own for name, own in of_clusters.items() if name not in nodes}}
 
 
-def _misplaced(name: str, entry: BrokerEntry, *, is_configured: bool, is_router: bool) -> Iterator[tuple[str, str]]:
-    """Yield each key of a broker that cannot apply, with a message."""
+def _misplaced(
+    name: str, entry: BrokerEntry, *, is_configured: bool, is_router: bool, in_design: bool
+) -> Iterator[tuple[str, str]]:
+    """Yield each key of a broker that cannot apply, with a message. A design also describes its external brokers."""
     for key in ("config", "kind"):
         if getattr(entry, key) is not None:
             yield key, phrase("key-with-deployment", key=key)
     if is_configured and entry.external:
         yield "external", phrase("broker-not-external", name=name)
-    if not is_configured and entry.version is not None:
+    if not (is_configured or (in_design and entry.external)) and entry.version is not None:
         yield "version", phrase("version-without-config", name=name)
     if is_router and entry.version is not None:
         yield "version", phrase("idle-key", key="version", why=phrase("routers-have-no-versions"))
