@@ -55,6 +55,7 @@ nav:
       - Filter topics: guides/filter-topics.md
       - From a spreadsheet to a deployment: guides/build-an-estate.md
       - Try a design with Compose: guides/write-broker-files.md
+      - Deploy on Kubernetes: guides/deploy-on-kubernetes.md
       - Change running brokers: guides/change-running-brokers.md
       - Draw diagrams: guides/draw-diagrams.md
       - The studio and editors: guides/editors.md

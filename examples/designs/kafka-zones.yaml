@@ -2,12 +2,20 @@
 momlint: 1
 routing: {product: kafka}
 brokers:
-  "{region}-{z}{n}":                            # east-a1 to west-c2: a broker for each combination
-    for_each: {region: [east, west], z: [a, b, c], n: 1..2}
+  "{region}-{z}1":                              # east-a1 to west-c1: a server for each combination
+    for_each: {region: [east, west], z: [a, b, c]}
+    roles: [broker, controller]                 # three controllers in each cluster
     cluster: "{region}"                         # links and topics name the cluster
     site: "{region}"
     zone: "{region}-{z}"
     rack: "{z}"                                 # broker.rack puts one copy in each zone
+  "{region}-{z}2":                              # a second broker in each zone
+    for_each: {region: [east, west], z: [a, b, c]}
+    roles: [broker]
+    cluster: "{region}"
+    site: "{region}"
+    zone: "{region}-{z}"
+    rack: "{z}"
 links:
   - {from: east, to: west, topics: [orders]}    # MirrorMaker fills the standby
 topics:                                         # what must arrive

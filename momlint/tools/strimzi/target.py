@@ -12,7 +12,6 @@ from typing import Final
 from momlint.base.phrasing import joined, listed
 from momlint.checking.options import Options
 from momlint.deployments.plans import strimzi
-from momlint.deployments.plans.comparison import Change
 from momlint.model.written_files import OVERLAYS, STRIMZI, FileList
 from momlint.plan.design import Design
 from momlint.plan.kafka.plan import flow_login
@@ -69,66 +68,60 @@ def _overlay_folder(site: str, files: Mapping[str, bytes]) -> str | None:
     return next(map(posixpath.dirname, overlays), None)
 
 
-def _write(design: Design, folder: Folder, rendering: Rendering[Resources]) -> Account:
+def _write(_design: Design, folder: Folder, rendering: Rendering[Resources]) -> Account:
     rendering.write_to(folder)
-    resources, future = rendering.printout, rendering.future
-    new = {change.difference.name for change in _added(rendering.changes, strimzi.CLUSTER.noun)}
-    clusters = [cluster for cluster in resources.plan.clusters if cluster.name in new or not design.earlier]
-    overlays = {}
-    for site in map(names.site_of, resources.plan.clusters):
-        overlays[site] = f"{folder.path.rstrip('/')}/{_overlay_folder(site, future)}"
+    resources, future, is_first = rendering.printout, rendering.future, not folder.list.plan
+    plan = resources.plan
+    added = {(change.noun, change.difference.name) for change in rendering.changes if not change.difference.old}
+    sites = map(names.site_of, plan.clusters)
+    overlays = {site: f"{folder.path.rstrip('/')}/{_overlay_folder(site, future)}" for site in sites}
     sentences = [*resources.notes]
-    if design.earlier:
+    if not is_first:
         sentences += change_sentences(rendering.changes, "This run", "This run changes nothing on the brokers.")
-        sentences += _needs(design, rendering)
-        sentences += _applying(overlays, resources.plan.flows)
+    if is_first or any(noun == strimzi.SERVER.noun for noun, _ in added):
+        sentences.append(f"{'They' if is_first else 'The servers'} need {_needs(resources)}.")
+    new_overlays = [f"`{path}`" for site, path in overlays.items() if _is_new_overlay(site, rendering)]
+    setting = f"Set the namespace and the storage in {joined(new_overlays)}" if new_overlays else ""
+    if len(new_overlays) == len(overlays):
+        sentences.append(f"{setting}, and apply {'each' if new_overlays[1:] else 'it'} with `kubectl apply -k`.")
     else:
-        sentences += _needs(design, rendering)
-        pronoun = "it" if len(overlays) == 1 else "each"
-        places = joined([f"`{path}`" for path in overlays.values()])
-        sentences.append(f"Set the namespace and the storage in {places}, and apply {pronoun} with `kubectl apply -k`.")
-    if clusters:
+        sentences += [f"{setting}."] if new_overlays else []
+        sentences.append(_applying(overlays, plan.flows))
+    if clusters := [each for each in plan.clusters if is_first or (strimzi.CLUSTER.noun, each.name) in added]:
         sentences += _for_new_clusters(clusters)
-    new_flows = {change.difference.name for change in _added(rendering.changes, strimzi.FLOW.noun)}
-    sentences += _connections([flow for flow in resources.plan.flows if flow.name in new_flows or not design.earlier])
-    created = resources.owner_files.keys() - rendering.of_owner.keys()
-    return Account(len(resources.files) + len(created), (), sentences)
+    sentences += _connections([flow for flow in plan.flows if is_first or (strimzi.FLOW.noun, flow.name) in added])
+    return Account(len(resources.files) + len(new_overlays), (), sentences)
 
 
-def _added(changes: Sequence[Change], noun: str) -> Iterator[Change]:
-    return (change for change in changes if change.noun == noun and not change.difference.old)
+def _is_new_overlay(site: str, rendering: Rendering[Resources]) -> bool:
+    path = names.overlay_of(site)
+    return path in rendering.printout.owner_files and path not in rendering.of_owner
 
 
-def _needs(design: Design, rendering: Rendering[Resources]) -> Iterator[str]:
-    """Yield what Kubernetes must have, unless the servers are those of the last run."""
-    if design.earlier and not any(_added(rendering.changes, strimzi.SERVER.noun)):
-        return
-    clusters = rendering.printout.plan.clusters
-    servers = [server for cluster in clusters for server in cluster.servers]
+def _needs(resources: Resources) -> str:
+    """Return what Kubernetes must have."""
+    servers = [server for cluster in resources.plan.clusters for server in cluster.servers]
     nodes = []
     if zones := names.zones_of(servers):
         nodes.append(f"nodes in the zone{'s' if zones[1:] else ''} {joined([f'`{zone}`' for zone in zones])}")
-    items = (item for item in rendering.printout.items if item.kind.noun == strimzi.SERVER.noun)
+    items = (item for item in resources.items if item.kind.noun == strimzi.SERVER.noun)
     if any(item.values["needs_own_machine"] for item in items):
         nodes.append("a node for each server of a cluster")
-    yield f"They need Strimzi {names.STRIMZI_RELEASE}, and {joined(nodes)}."
+    return f"Strimzi {names.STRIMZI_RELEASE}, and {joined(nodes)}"
 
 
-def _applying(overlays: Mapping[str, str], flows: Sequence[PlannedFlow]) -> Iterator[str]:
-    """Yield the commands. A target comes first, so that a flow finds each new mirror and does not create it."""
+def _applying(overlays: Mapping[str, str], flows: Sequence[PlannedFlow]) -> str:
+    """Return the commands. A target comes first, so that a flow finds each new mirror and does not create it."""
     sources = {names.site_of(flow.source) for flow in flows if names.crosses_sites(flow)}
     commands = [f"`kubectl apply -k {overlays[site]}`" for site in sorted(overlays, key=sources.__contains__)]
     if len(commands) == 1:
-        yield f"Apply it with {commands[0]}."
-    else:
-        yield f"Apply it in each site, in this order: {joined(commands)}."
+        return f"Apply it with {commands[0]}."
+    return f"Apply each site, in this order: {joined(commands)}."
 
 
 def _for_new_clusters(clusters: Sequence[PlannedCluster]) -> Iterator[str]:
-    yield (
-        f"The files of {listed([cluster.name for cluster in clusters])} are for a new cluster. "
-        "In an existing one, Strimzi erases each setting of a topic that they do not state."
-    )
+    subject = f"The files of {listed([cluster.name for cluster in clusters])}"
+    yield f"{subject} are for a new cluster. In an existing one, Strimzi would erase the topics' other settings."
     name = clusters[0].name
     secrets = f"`{names.application_user(name)}` and `{names.authority_secret(name)}`"
     yield f"Clients of `{name}` dial `{names.inner_address(name)}`, with the certificates in the Secrets {secrets}."

@@ -1,0 +1,136 @@
+"""Tests the owner's overlays, and the check of a folder that `render --to strimzi` has written."""
+
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+import yaml
+
+from tests.support.renderers import require_renderers
+from tests.tools.compose.designs import commit, contents
+from tests.tools.compose.kafka_files import SAFE
+from tests.tools.strimzi.designs import ONE_CLUSTER, OVERLAY, TWO_SITES, edited, render, written
+
+ONE_REPLICA = """\
+  - target: {kind: KafkaTopic}
+    patch: |
+      - {op: replace, path: /spec/replicas, value: 1}
+"""
+BASE = Path("deploy/base/production/main.yaml")
+
+
+def edit(path, old, new):
+    path.write_text(edited(path.read_text(), old, new))
+
+
+@pytest.mark.slow
+def test_the_namespace_storage_class_and_memory_survive_five_changes(run):
+    require_renderers()
+    written(run, ONE_CLUSTER)
+    edit(OVERLAY, "namespace: kafka", "namespace: orders")
+    edit(OVERLAY, "# - {op", "- {op")
+    own, design = OVERLAY.read_bytes(), ONE_CLUSTER
+    audit = f"  audit: {{publishers: [main], subscribers: [main], {SAFE}}}\n"
+    for old, new in (
+        ("topics:\n", f"topics:\n{audit}"),
+        ("partitions: 4", "partitions: 8"),
+        ("partitions: 8", "partitions: 8, config: {retention.ms: 14d}"),
+        ("brokers:\n", "brokers:\n  kafka-d: {cluster: main, zone: d}\n"),
+        (audit, ""),
+    ):
+        design = edited(design, old, new)
+        written(run, design)
+    assert OVERLAY.read_bytes() == own
+    built = [*yaml.safe_load_all(subprocess.check_output(["kustomize", "build", OVERLAY.parent]))]
+    assert {resource["metadata"]["namespace"] for resource in built} == {"orders"}
+    pools = [resource["spec"] for resource in built if resource["kind"] == "KafkaNodePool"]
+    assert [(pool["storage"]["class"], pool["resources"]["limits"]["memory"]) for pool in pools] == [
+        ("fast", "8Gi")
+    ] * 4
+
+
+@pytest.mark.slow
+def test_a_colleague_gets_the_same_bytes(run, monkeypatch):
+    subprocess.run(["git", "init", "--quiet", "mine"], check=True)
+    monkeypatch.chdir("mine")
+    written(run, TWO_SITES)
+    commit()
+    subprocess.run(["git", "clone", "--quiet", ".", "../theirs"], check=True)
+    changed = edited(TWO_SITES, '["orders.*"]', "[orders.new]")
+    written(run, changed)
+    mine = contents()
+    monkeypatch.chdir("../theirs")
+    written(run, changed)
+    assert contents() == mine
+    written(run, changed)
+    assert contents() == mine
+
+
+def test_a_patch_that_breaks_a_promise_is_an_error_at_its_line(run):
+    written(run, ONE_CLUSTER)
+    assert "The deployment matches its design." in run("check", "topology.yaml").out
+    OVERLAY.write_text(OVERLAY.read_text() + ONE_REPLICA)
+    line = f"--> {OVERLAY}:{len(OVERLAY.read_text().splitlines())}:"
+    for path in ("topology.yaml", ".", "deploy"):
+        code, output, _ = run("check", path)
+        assert (code, line in output) == (1, True), output
+    files = contents()
+    code, output, _ = render(run, edited(ONE_CLUSTER, "partitions: 4", "partitions: 8"))
+    assert (code, line in output, "your settings in `deploy` break it" in output) == (1, True, True), output
+    assert contents() == files
+
+
+@pytest.mark.slow
+def test_the_check_reads_a_component_outside_the_folder(run):
+    written(run, ONE_CLUSTER)
+    Path("shared").mkdir()
+    component = "apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: Component\npatches:\n"
+    Path("shared/kustomization.yaml").write_text(component + ONE_REPLICA)
+    OVERLAY.write_text(OVERLAY.read_text() + "components: [../../../shared]\n")
+    code, output, _ = render(run)
+    assert (code, "--> shared/kustomization.yaml:6:" in output) == (1, True), output
+
+
+@pytest.mark.slow
+def test_check_asks_for_a_new_render_after_a_change(run):
+    written(run, ONE_CLUSTER)
+    edit(Path("topology.yaml"), "partitions: 4", "partitions: 8")
+    code, output, _ = run("check", "topology.yaml")
+    assert (code, "momlint render topology.yaml --to strimzi -o deploy" in output) == (1, True)
+
+
+@pytest.mark.slow
+def test_a_moved_overlay_is_not_written_again(run):
+    written(run, ONE_CLUSTER)
+    shutil.move(OVERLAY.parent, "deploy/overlays/eu")
+    assert "`kubectl apply -k deploy/overlays/eu`" in written(run, ONE_CLUSTER)
+    assert not OVERLAY.exists()
+
+
+@pytest.mark.slow
+def test_an_edit_of_the_base_is_never_lost(run):
+    written(run, ONE_CLUSTER)
+    edit(BASE, "size: 10Gi", "size: 50Gi")
+    assert "Kept your edits" in written(run, ONE_CLUSTER)
+    code, _, error = render(run, edited(ONE_CLUSTER, "partitions: 4", "partitions: 8"))
+    assert (code, "size: 50Gi" in error, f"move your settings to {OVERLAY}" in error) == (2, True, True), error
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("first", "second"), [("strimzi", "compose"), ("compose", "strimzi")])
+def test_a_folder_has_one_target(run, first, second):
+    Path("topology.yaml").write_text(ONE_CLUSTER)
+    assert run("render", "topology.yaml", "--to", first, "-o", "deploy").code == 0
+    code, _, error = run("render", "topology.yaml", "--to", second, "-o", "deploy")
+    assert (code, f"has the files of `--to {first}`" in error) == (2, True)
+
+
+@pytest.mark.slow
+def test_base_accepts_a_rendered_change(run):
+    subprocess.run(["git", "init", "--quiet"], check=True)
+    written(run, TWO_SITES)
+    commit()
+    written(run, edited(edited(TWO_SITES, "partitions: 4", "partitions: 8"), '["orders.*"]', "[orders.new]"))
+    ran = run("check", "--base", "HEAD")
+    assert ran.code == 0, ran.out
