@@ -38,6 +38,8 @@ if TYPE_CHECKING:
 
 
 _PLAIN_SCALAR = re.compile(r"[A-Za-z][A-Za-z0-9_-]*")
+_CURLY_QUOTES: Final = "\u2018\u2019\u201c\u201d\u201e"
+_LIST_SEPARATOR: Final = re.compile(r"[,;|\r\n]")
 
 #: A number without its leading zeros and without a fraction of zero, or else a word between separators.
 _NUMBER_OR_WORD: Final = re.compile(r"0*(\d+)(?:\.0+(?![\d.]))?|([^\d\s_.,:/-]+)")
@@ -77,7 +79,9 @@ def find_misspelt_labels(
             wanted = {text for wanted_kind, text in loaded.origins.wanted_labels if wanted_kind == kind}
         else:
             wanted = {label.text for policy in enabled for label in _labels_in(policy, key) if label.text in holders}
-        for label, meant in _slips(holders, wanted, in_rules):
+        changed_tags = dict(_changed_tags(loaded, holders, enabled, in_rules)) if section == "topics" else {}
+        yield from changed_tags.values()
+        for label, meant in _slips(holders, wanted, {*in_rules, *changed_tags}):
             if section == "topics":
                 yield _of_topic(loaded, holders[label][0], label, meant)
             elif not _is_missed_cell(loaded, holders[label][0], label, meant):
@@ -116,6 +120,28 @@ def _slips(holders: _Holders, wanted: Collection[str], confirmed: Collection[str
     for label in suspects:
         if label not in confirmed and (meant := index.meant_by(label)):
             yield label, meant
+
+
+def _changed_tags(
+    loaded: LoadedTopology, holders: _Holders, policies: Sequence[CustomRule], confirmed: Collection[str]
+) -> Iterator[tuple[str, Draft]]:
+    """Yield each tag such as ``pii, gold`` or ``PII`` that a rule about ``pii`` misses, with its finding.
+
+    A sheet often has such a cell in many rows, so the number of holders does not matter.
+    """
+    in_rules = [label.text for policy in policies for label in _labels_in(policy, ("topics", "tag"))]
+    by_form = {form: tag for tag in in_rules for form in loose_forms(tag)}
+    for label, own in holders.items():
+        if label in confirmed:
+            continue
+        parts = [part.strip(_CURLY_QUOTES) for part in _LIST_SEPARATOR.split(label)]
+        meant = next((by_form[form] for part in parts for form in sorted(loose_forms(part)) if form in by_form), None)
+        if meant is not None and len(parts) > 1:
+            message = phrase("topic-tag-is-list", label=label, topic=own[0].name, meant=meant)
+            help_ = "give each tag its own item of `tags`, and in a table its own column"
+            yield label, Draft("MOM113", label_place(loaded, own[0].place, label), message, help_)
+        elif meant is not None and meant in holders:  # Otherwise, the rule gets MOM205.
+            yield label, _of_topic(loaded, own[0], label, meant)
 
 
 def _is_missed_cell(loaded: LoadedTopology, holder: _Holder, label: str, meant: str) -> bool:

@@ -9,6 +9,7 @@ from itertools import islice
 from typing import NamedTuple
 
 from momlint.base.phrasing import phrase
+from momlint.base.written_numbers import MAYBE_THOUSANDS
 from momlint.findings import Span
 from momlint.findings.masking.text import find_secrets
 from momlint.source.credentials import add_mark
@@ -43,8 +44,6 @@ _LINE = re.compile(r"[^\r\n]*(?:\r\n?|\n)|[^\r\n]+")
 _LINE_OR_GAP = re.compile(r"\n+|" + _LINE.pattern)
 #: A number with a mark, and the unit of a duration or a rate.
 _DECIMAL = re.compile(r"[+-]?[0-9]*([.,])[0-9]+(?:[eE][+-]?[0-9]+|/?[a-z]+)?")
-#: A number whose only mark may separate either decimals or thousands. The other cells of its table decide.
-MAYBE_THOUSANDS = re.compile(r"([+-]?[1-9][0-9]{0,2})([.,])([0-9]{3})(/?[a-z]+)?")
 _ESCAPED_QUOTE_HELP = (
     """CSV doubles a quote, and has no backslash escape; in Spark, write with `.option("escape", '"')`"""
 )

@@ -86,6 +86,8 @@ def explain(error: yaml.YAMLError, text: Text, base_line: int, file: str, opener
     if case is None:
         return Problem("MOM101", _Place(base_line, 0).span(0), phrase("invalid-yaml", why=error))
     problem = _strange_indentation(case) or _HANDLERS.get(case.problem, _unknown)(case)
+    if case.line.startswith("```"):
+        return replace(problem, help="remove this line, which is the fence of a Markdown code block")
     # The parser may stop only on the line after such a space.
     for line in (problem.span.start.line - 1, max(case.at.line - 1, 0)):
         if _FALSE_SEPARATOR.match(text.line(line)):

@@ -44,6 +44,7 @@ from momlint.base.access import MAX_MEGABYTES, MEGABYTE, Access
 from momlint.base.name_patterns import VARIABLE, Bindings, substitute
 from momlint.base.phrasing import fields_of, reason_of
 from momlint.base.table_limit import MAX_ROWS, MAX_TABLE_BYTES, Dependent
+from momlint.base.written_numbers import MAYBE_THOUSANDS
 from momlint.checking.large_tables.marks import MARKS, Marker, marker_of
 from momlint.model.bridged.filters import has_dollar_topics
 from momlint.model.facts.syntaxes import SYNTAXES
@@ -51,7 +52,7 @@ from momlint.model.topology.files import is_address
 from momlint.model.topology.short_forms.row_tables import WrittenEntry, wanted_columns
 from momlint.model.topology.table_layout import Layout, layout_of
 from momlint.prove.bridged.reductions.topics import why_topics_mix
-from momlint.source.csv_table import MAYBE_THOUSANDS, WantedColumns
+from momlint.source.csv_table import WantedColumns
 from momlint.source.large_tables import CsvPart, LargeCsv, LargeParquet, LargeTable, TablePart, masked_lines
 from momlint.source.parquet_table import GivenTable, InvalidParquet, ParquetReader, ParquetTable, is_parquet
 from momlint.source.tables import RowBatch, columns_named

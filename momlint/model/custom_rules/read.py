@@ -19,11 +19,14 @@ from momlint.findings.catalogue import Rule, rule_names
 from momlint.model.custom_rules.records import FAMILY, Clause, CustomRule, RuleLabel, RuleSelector
 from momlint.source import MappingNode, Node, ScalarNode, SequenceNode, Tree
 from momlint.source.reader import read_source
+from momlint.source.special_spaces import stray_character_advice
 
 if TYPE_CHECKING:
     from momlint.findings import Span
 
 
+#: A comma or a semicolon outside the brackets of a glob.
+_LIST_SEPARATOR = re.compile(r"[,;](?![^\[]*\])")
 _WORDS = {
     "oneOf": [
         {"type": ["string", "number", "boolean"]},
@@ -234,7 +237,9 @@ class _File:
         """Yield each valid rule in the file with its location."""
         source = read_source(data, self.file)
         for problem in source.problems:
-            self.mistakes.append(f"{self.place(problem.span)}: {problem.message}")
+            self.mistakes.append(
+                f"{self.place(problem.span)}: {'; '.join(filter(None, (problem.message, problem.help)))}"
+            )
         count = 0
         for document in source.documents:
             root = document.root
@@ -388,12 +393,23 @@ class _File:
         if isinstance(node, SequenceNode):
             if not node.items:
                 raise self.wrong(node, f"`{key}` is an empty list, so it matches nothing")
-            return tuple(self.text(item, key) for item in node.items)
-        return (self.text(node, key),)
+            return tuple(self.word(item, key) for item in node.items)
+        return (self.word(node, key),)
+
+    def word(self, node: Node, key: str) -> str:
+        """Read one string of a selector. Refuse an unquoted one that would select nothing by mistake."""
+        text = self.text(node, key)
+        if isinstance(node, ScalarNode) and node.plain:
+            if advice := stray_character_advice(text):
+                raise self.wrong(node, f"`{text}` in `{key}` matches only itself; {advice}")
+            if key != "sites" and _LIST_SEPARATOR.search(text):
+                raise self.wrong(node, f"`{text}` is one item of `{key}`; write a list such as `[a, b]`, or quote it")
+        return text
 
 
 def _labels(rule: Node) -> Iterator[RuleLabel]:
-    """Yield the sites and tags in the selectors of a rule."""
+    """Yield the sites and tags in the selectors of a rule, and the tags that its schema names."""
+    yield from (RuleLabel("topics", "tag", tag.text, tag.span) for tag in _tags_in_schema(rule))
     for section in ("topics", "brokers"):
         for kind in ("site", "tag"):
             node: Node | None = rule
@@ -404,6 +420,19 @@ def _labels(rule: Node) -> Iterator[RuleLabel]:
             for item in items:
                 if isinstance(item, ScalarNode):
                     yield RuleLabel(section, kind, item.text, item.span)
+
+
+def _tags_in_schema(node: Node, keys: tuple[str, ...] = ()) -> Iterator[ScalarNode]:
+    """Yield the values of ``const`` and ``enum`` about the field ``tags``. The `keys` lead to `node`."""
+    if isinstance(node, MappingNode):
+        for key, value in node.pairs():
+            if keys or key.text == "with":
+                yield from _tags_in_schema(value, (*keys, key.text))
+    elif isinstance(node, SequenceNode):
+        for item in node.items:
+            yield from _tags_in_schema(item, keys)
+    elif "tags" in keys and keys[-1] in ("const", "enum"):
+        yield node
 
 
 def _listed(words: Collection[str], conjunction: str = "and") -> str:

@@ -22,13 +22,16 @@ from urllib.parse import unquote
 
 from jsonschema_rs import ValidationError
 
-from momlint.base.phrasing import joined
+from momlint.base.phrasing import joined, phrase
+from momlint.base.written_numbers import MAYBE_THOUSANDS, plain_number_advice
 from momlint.model.custom_rules.judging import FIELD_TYPES, NO_LIMIT, RETENTIONS, validator_of
 from momlint.model.custom_rules.records import Clause, FieldTest
 from momlint.model.facts.forwarding import FORWARDING
 from momlint.model.facts.topic_defaults import is_possible, setting_names, setting_type, typed_value
 from momlint.model.topology.validation.nearest import did_you_mean
-from momlint.source import MappingNode, Node, SequenceNode
+from momlint.source import MappingNode, Node, ScalarNode, SequenceNode
+from momlint.source.special_spaces import stray_character_advice
+from momlint.source.yaml_nodes import resolve_plain
 
 Schema: TypeAlias = Mapping[str, Any] | bool
 #: The keys and indices that lead to a part of the schema.
@@ -96,7 +99,7 @@ def clauses_of(node: Node) -> tuple[Clause, ...]:
         validator_of(json.dumps(schema))
     except ValidationError as error:
         path = tuple(error.instance_path)
-        raise SchemaMistake(path, f"invalid JSON Schema: {error.message}{_unit_hint(error)}") from error
+        raise SchemaMistake(path, f"invalid JSON Schema: {error.message}{_number_hint(error)}") from error
     except ValueError as error:
         raise SchemaMistake((), f"invalid JSON Schema: {error}") from error
     simple = _Simplifier(schema).simplified(schema, (), RECORD)
@@ -125,8 +128,14 @@ def _applied_to(field: str, schema: Schema) -> Iterator[Schema]:
         yield from _applied_to(field, schema.get(keyword, True))
 
 
-def _unit_hint(error: ValidationError) -> str:
-    is_time = any(str(key).endswith(".ms") for key in error.instance_path) and isinstance(error.instance, str)
+def _number_hint(error: ValidationError) -> str:
+    if not isinstance(error.instance, str):
+        return ""
+    if error.instance.isdecimal() or type(resolve_plain(error.instance)) in (int, float):
+        return "; write the number without quotes or leading zeros"
+    if advice := plain_number_advice(error.instance):
+        return f"; {advice}"
+    is_time = any(str(key).endswith(".ms") for key in error.instance_path)
     return "; write milliseconds, such as 86400000 for one day" if is_time else ""
 
 
@@ -146,7 +155,21 @@ class _Converter:
             return [self.json_of(item, (*path, index)) for index, item in enumerate(node.items)]
         if path[-1] == "$ref" and not (node.text == "#" or node.text.startswith("#/")):
             raise SchemaMistake(path, "a `$ref` may not leave the rule; put its target in `$defs`, as `#/$defs/NAME`")
-        return node.value
+        _check_spelling(node, path)
+        value = node.value
+        return int(value) if isinstance(value, float) and value.is_integer() and abs(value) < 2**53 else value
+
+
+def _check_spelling(node: ScalarNode, path: SchemaPath) -> None:
+    """Raise `SchemaMistake` for an unquoted value that a validator would read in another way than its author."""
+    if not node.plain or path[-1] in _ANNOTATIONS:
+        return
+    if not node.text and isinstance(path[-1], str) and path[-1].isdecimal():
+        raise SchemaMistake(path, "a comma ends a value in braces; write the number without a thousands separator")
+    if isinstance(node.value, float) and MAYBE_THOUSANDS.fullmatch(node.text):
+        raise SchemaMistake(path, f"{phrase('ambiguous-cell', cell=node.text)}; {plain_number_advice(node.text)}")
+    if advice := stray_character_advice(node.text):
+        raise SchemaMistake(path, f"`{node.text}` would be taken literally; {plain_number_advice(node.text) or advice}")
 
 
 class _Simplifier:

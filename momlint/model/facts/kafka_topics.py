@@ -14,6 +14,7 @@ from fractions import Fraction
 from typing import Final, NamedTuple, Protocol
 
 from momlint.base.phrasing import phrase
+from momlint.base.written_numbers import MAYBE_THOUSANDS
 from momlint.model.facts.amounts import DURATION, seconds_of
 from momlint.model.facts.backlogs import KEPT, ConfiguredLimit, Durability, LimitSetting, QueueLimits
 from momlint.model.facts.stores import Location
@@ -34,11 +35,20 @@ _UNCOPIED: Final = re.compile(
 )
 #: A spreadsheet or a DataFrame may save a whole number with a fraction of zero.
 _WHOLE_NUMBER: Final = re.compile(r"([-+]?[0-9]{1,19})(?:\.0+)?")
+_NUMBER_ENDINGS: Final = (".ms", ".bytes", ".messages", ".ratio", ".level")
+_DECIMAL_COMMA: Final = re.compile(r"[-+]?[0-9]+,[0-9]+[a-z]*")
 
 
 def normalised(key: str, text: str) -> str:
-    """Return a value of a design as Kafka would print it. An invalid value stays as it is."""
+    """Return a value of a design as Kafka would print it. An invalid value stays as it is.
+
+    So does ``60.000``, which may mean sixty thousand. As a retention, 60 would lose records.
+    """
     text = text.strip()
+    if MAYBE_THOUSANDS.fullmatch(text):
+        return text
+    if key.endswith(_NUMBER_ENDINGS) and _DECIMAL_COMMA.fullmatch(text):
+        text = text.replace(",", ".")
     if key.endswith(".ms") and re.fullmatch(DURATION, text):
         return str(math.ceil(seconds_of(text) * 1000))
     if not key.endswith(".version") and (number := _WHOLE_NUMBER.fullmatch(text)):

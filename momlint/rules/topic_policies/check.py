@@ -8,6 +8,7 @@ A topic is a gap (MOM816) if a clause depends on a value that the files do not s
 
 from __future__ import annotations
 
+import unicodedata
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from dataclasses import replace
@@ -33,6 +34,7 @@ from momlint.model.topology.load import LoadedTopology
 from momlint.model.topology.rows import MAX_ALIKE
 from momlint.rules.topic_policies.records import ENTRY_FIELDS, DeclaredRecord, declared_records
 from momlint.rules.topic_policies.wording import requirement_of, shown
+from momlint.source.special_spaces import stray_character_advice
 
 #: A finding shows this many values, and locates this many further topics.
 _MAX_VALUES, MAX_RELATED = 4, 5
@@ -157,7 +159,9 @@ def _violation(policy: CustomRule, record: DeclaredRecord, clause: Clause) -> Dr
     subject = {"noun": record.noun, "topic": record.name, "rule": policy.rule.id, "required": required}
     message = phrase("topic-breaks-policy", found=found, **subject) if found else phrase("topic-refused", **subject)
     place = _place_of(record, fields)
-    advice = [policy.rule.remedy]
+    advice = [stray_character_advice(found), policy.rule.remedy]
+    if not unicodedata.is_normalized("NFC", found):
+        advice.insert(0, "the value has an accent as a separate character; type it again, or save it in Unicode NFC")
     label = record.remark if any(name.endswith("replicas") for name in fields) else ""
     if place == record.place:
         if any(name in ENTRY_FIELDS for name in fields) and place.setting is not None:
@@ -183,6 +187,8 @@ def _gap(policy: CustomRule, record: DeclaredRecord, unknown: tuple[str, ...]) -
         advice = "state the name of each topic, in an entry of its own or in a table"
     elif record.glob not in ("", record.name):
         advice = f"state the name of the {record.noun}, or set its variables with `--var`"
+    elif refused := [f"`{name}`" for name in unknown if name in record.refused]:
+        advice = f"correct the value of {joined(refused)}"
     elif place != record.place:
         advice += ", or set its variables with `--var`"
     return Draft(

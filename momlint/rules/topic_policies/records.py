@@ -56,6 +56,8 @@ class DeclaredRecord:
     places: dict[str, Place] = field(default_factory=dict)
     #: Explains a number that differs from the stated one.
     remark: str = ""
+    #: The settings whose stated values Kafka refuses.
+    refused: tuple[str, ...] = ()
 
     def capped(self, count: int, servers: int) -> int:
         """Return the part of a stated count that the servers of its cluster allow."""
@@ -230,6 +232,8 @@ class _Design:
             if text is None and not self._topology.brokers[home].external:
                 text = self._default_retention(record) if name == RETENTION else default_of(name, version)
             record.set(name, UNKNOWN if text is None else typed_value(name, text), place)
+            if text is not None and typed_value(name, text) is None:
+                record.refused += (name,)
 
     def _default_retention(self, record: DeclaredRecord) -> str | None:
         """Return the retention of a topic that states none. ``max_outage`` and ``backlog`` may raise it."""

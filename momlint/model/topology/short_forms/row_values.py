@@ -25,6 +25,7 @@ from pydantic import ValidationError
 
 from momlint.base.phrasing import listed, phrase
 from momlint.base.spelling import differ_in_number, is_near, is_slip, nearest
+from momlint.base.written_numbers import MAYBE_THOUSANDS
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.model.topology.rows import (
     ERROR_VALUE_HELP,
@@ -47,7 +48,7 @@ from momlint.model.topology.short_forms.row_accounts import REJECTED, EntryRows,
 from momlint.model.topology.short_forms.row_tables import WrittenEntry
 from momlint.model.topology.validation.unknown_keys import slot
 from momlint.model.topology.validation.validate import changed
-from momlint.source.csv_table import MAYBE_THOUSANDS, CsvTable
+from momlint.source.csv_table import CsvTable
 from momlint.source.csv_text import column_key
 from momlint.source.doubtful_rows import is_error_value
 from momlint.source.tables import Cell, FileTable, MappingTable, Table

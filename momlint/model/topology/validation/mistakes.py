@@ -26,12 +26,14 @@ from momlint.findings import Draft, Place, RelatedDraft
 from momlint.model.facts.forwarding import FORWARDING
 from momlint.model.topology.model import TopologyFile
 from momlint.model.topology.sections.field_types import LARGEST_COUNT, MAX_DIGITS, is_table
+from momlint.model.topology.sections.protocol_keys import NOTE_KEYS
 from momlint.model.topology.validation.examples import value_help
 from momlint.model.topology.validation.guessed_keys import MeantKey
 from momlint.model.topology.validation.nearest import did_you_mean
 from momlint.model.topology.validation.quick import NULL_KEY, NULL_SEGMENT, is_null, shape
 from momlint.model.topology.validation.unknown_keys import UnknownKey, home_of, known_fields, meant_key, slot
 from momlint.source import MappingEntry, MappingNode, Node, ScalarNode, SequenceNode
+from momlint.source.special_spaces import stray_character_advice
 
 if TYPE_CHECKING:
     from pydantic_core import ErrorDetails
@@ -296,13 +298,19 @@ class Mistakes:
             help_ = f"write `{fields_of(hint)['near']}`" if hint else "write one of these words"
         elif is_null(node) and takes == "an id":
             help_ = "to use the word null as an id, put it in quotes"
-        elif kind in _TYPED_VALUES and isinstance(node, ScalarNode) and "{" in node.text:
-            help_ = "a variable must be the whole value here, and needs a `for_each` with rows in the same entry"
+        elif isinstance(node, ScalarNode):
+            help_ = self.scalar_advice(kind, node, place_path) or help_
         return (
             Place(self.document, place_path, "value"),
             phrase("wrong-type", label=self.label(path), takes=takes, found=found, hint=hint),
             help_,
         )
+
+    def scalar_advice(self, kind: str, node: ScalarNode, path: Path) -> str:
+        """Return the advice for a scalar whose spelling causes an error of some `kind`, or else an empty string."""
+        if kind in _TYPED_VALUES and "{" in node.text:
+            return "a variable must be the whole value here, and needs a `for_each` with rows in the same entry"
+        return self.comma_advice(path) or stray_character_advice(node.text)
 
     def explain_scenario_lists(self, fault: str, path: Path) -> tuple[Place, str, str]:
         """Explain the `fault` that `has_one_set` found in the recovery route at `path`."""
@@ -331,12 +339,8 @@ class Mistakes:
             help_ = "a topic cannot require an availability; `momlint check --report availability` computes it"
             return Place(self.document, place_path, "key"), message, help_
         place = Place(self.document, place_path, "key")
-        if number := self.split_number(place_path):
-            return (
-                place,
-                message,
-                f"write `{number}` without a thousands separator, because a comma ends a value in braces",
-            )
+        if advice := self.comma_advice(place_path):
+            return place, message, advice
         if meant is None and home is not None and home != path[0] and self.may_mean_section(home, key):
             where = f"under `{home}`" if home else "at the top level"
             return place, message, f"`{key}` belongs {where}"
@@ -348,6 +352,20 @@ class Mistakes:
                 self.suggested.add((*path[:-1], meant.key))
         self.unknown_keys[place] = UnknownKey(list(known), meant)
         return place, message, ""
+
+    def comma_advice(self, path: Path) -> str:
+        """Return the advice for a key that is the rest of an earlier value, or else an empty string."""
+        if number := self.split_number(path):
+            return f"write `{number}` without a thousands separator, because a comma ends a value in braces"
+        mapping = self.node_at(path[:-1])
+        earlier = None
+        for key, value in mapping.pairs() if isinstance(mapping, MappingNode) else ():
+            if not isinstance(value, ScalarNode) or value.text:
+                is_unquoted = isinstance(value, ScalarNode) and value.plain
+                earlier = key if is_unquoted and (key.text in NOTE_KEYS or path[-2:-1] == ("config",)) else None
+            elif key.text == path[-1] and earlier is not None and earlier.start_line == key.start_line:
+                return f"put the whole value of `{earlier.text}` in quotes, because a comma ends a value in braces"
+        return ""
 
     def split_number(self, path: Path) -> str | None:
         """Return the whole value, if the key at a path is a part of one such as ``120,000`` or ``1,200/min``."""

@@ -8,14 +8,17 @@ from dataclasses import replace
 from functools import cache, partial
 
 from momlint.base.versions import Version, parse_version
+from momlint.base.written_numbers import plain_number_advice
 from momlint.findings import Place, Problem
 from momlint.model.facts.catalogues import catalogue_of
 from momlint.model.facts.stores import Location
+from momlint.model.facts.topic_defaults import setting_type
 from momlint.model.topology.load import LoadedTopology
 from momlint.model.topology.resolved import Topology
 from momlint.model.topology.rows import MAX_ALIKE, for_all_places
 from momlint.readers.products.kafka.model.servers import ServerSetting
 from momlint.readers.products.kafka.nodes.setting_checks import topic_problems
+from momlint.source.special_spaces import stray_character_advice
 
 
 def config_problems(loaded: LoadedTopology) -> Iterator[Problem]:
@@ -36,7 +39,8 @@ def config_problems(loaded: LoadedTopology) -> Iterator[Problem]:
         by_cell: dict[Location, Problem] = {}
         for place, text in texts.items():
             if invalid := problem_with(key, text, name_location):
-                by_cell[loaded.locate(place)[:2]] = _at_value(loaded, invalid, key, place)
+                advised = replace(invalid, help=_help(invalid, key, text))
+                by_cell[loaded.locate(place)[:2]] = _at_value(loaded, advised, place)
         problems = [*by_cell.values()]
         if len(problems) > MAX_ALIKE:
             problems = [replace(problems[0], message=for_all_places(problems[0].message, len(problems)))]
@@ -64,8 +68,14 @@ def _latest_with(key: str) -> Version:
     return parse_version([*(catalogue.history(key) or catalogue.releases)][-1], "")
 
 
-def _at_value(loaded: LoadedTopology, problem: Problem, key: str, place: Place) -> Problem:
+def _at_value(loaded: LoadedTopology, problem: Problem, place: Place) -> Problem:
     file, span, _ = loaded.locate(place)
-    duration = ", or a duration such as `14d`" if key.endswith(".ms") else ""
     related = tuple(filter(None, [loaded.entry_of_row(place)]))
-    return replace(problem, file=file, span=span, help=problem.help + duration, related=related)
+    return replace(problem, file=file, span=span, related=related)
+
+
+def _help(problem: Problem, key: str, text: str) -> str:
+    """Return the advice for a refused value. It names the cause if a spreadsheet or a word processor has changed it."""
+    about_number = plain_number_advice(text) if setting_type(key) == "number" else ""
+    duration = ", or a duration such as `14d`" if key.endswith(".ms") else ""
+    return about_number or "; ".join(filter(None, (stray_character_advice(text), problem.help + duration)))

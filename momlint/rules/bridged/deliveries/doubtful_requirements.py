@@ -18,6 +18,7 @@ from functools import cached_property
 from itertools import chain, islice, product, takewhile
 from typing import Final, NamedTuple
 
+from momlint.base.name_patterns import VARIABLE
 from momlint.base.phrasing import listed, phrase
 from momlint.base.spelling import WORD, is_slip, most_alike
 from momlint.findings import Affected, Draft, RelatedDraft
@@ -57,6 +58,8 @@ def impossible_keys(net: BridgedNetwork) -> Iterator[Draft]:
     """Yield a finding for each entry whose key matches no topic that its publishers can use. Raises `TooLarge`."""
     stores, syntax = RequiredStores(net), net.topology.syntax_facts
     for topic in net.topology.topics:
+        if "topics" in net.topology.incomplete and VARIABLE.search(topic.filter):
+            continue  # The entry has lost all its rows to other errors.
         if syntax.refuses_blanks and is_impossible(topic.filter, syntax):
             yield _about_key(topic, phrase("subject-impossible"), "remove the white space or the empty token")
         elif is_impossible(topic.filter, syntax):
