@@ -25,14 +25,15 @@ WALKTHROUGHS = [
 ]
 
 
-def test_the_readme_opens_with_the_commands_a_finding_the_written_files_and_a_change() -> None:
+def test_the_readme_opens_with_the_commands_a_finding_the_written_files_and_a_failing_change() -> None:
     set_up, _, finding, _, written, _, changed, *_ = steps(CHECKOUT / "README.md")
     assert "momlint check examples/designs/kafka-zones.yaml" in set_up.body.splitlines()[0]
     assert set_up.line <= 10
     assert len(re.findall(r"^error\[MOM[0-9]+\]", finding.body, re.MULTILINE)) == 1
     assert "\nProved: " in written.body
     assert "\nWrote " in written.body
-    assert "\nApply it with " in changed.body
+    assert "--base main" in changed.body
+    assert "MOM855" in changed.body
 
 
 @pytest.mark.slow

@@ -29,6 +29,8 @@ def follow_the_readme(momlint, folder):
         if step.title:
             walk.save(step.language, step.title, step.body)
         for command, shown in commands(step.body):
+            if walk.prepare(command):
+                continue
             ran = run(momlint, *shlex.split(command)[1:], cwd=folder)
             assert (ran.returncode, ran.stdout.rstrip()) == (int("error" in shown), shown.rstrip()), ran.stderr
     assert "</svg>" in (folder / "first.svg").read_text(encoding="utf-8")

@@ -45,14 +45,13 @@ def assert_whole(series, folder, **options):
 
 
 def readme_designs():
-    """Return the README's Kafka design after each of its two edits."""
+    """Return the README's Kafka design after its correction, and then with a further topic."""
     readme = (Path(__file__).parents[3] / "README.md").read_text()
     first = re.search(r'(?s)```yaml title="kafka.yaml"\n(.*?)```', readme)[1]
-    correction, addition = re.findall(r'(?s)```diff title="kafka.yaml"\n(.*?)```', readme)
+    (correction,) = re.findall(r'(?s)```diff title="kafka.yaml"\n(.*?)```', readme)
     wrong, right = (line[1:] for line in correction.splitlines())
     corrected = first.replace(wrong, right)
-    context, added = (line[1:] for line in addition.splitlines())
-    return [corrected, corrected.replace(context, f"{context}\n{added}")]
+    return [corrected, corrected.replace(right, f"{right}\n{right.replace('orders', 'invoices')}")]
 
 
 def test_two_bridged_brokers_start_and_keep_their_messages_through_a_change(tmp_path):
@@ -68,7 +67,7 @@ def test_linked_brokers_keep_their_messages_through_a_change_a_crash_and_restart
 
 @pytest.mark.release
 @pytest.mark.lengthy
-def test_the_story_of_the_readme(tmp_path):
+def test_the_design_of_the_readme_keeps_its_records_when_it_gains_a_topic(tmp_path):
     assert_whole(readme_designs(), tmp_path)
 
 
