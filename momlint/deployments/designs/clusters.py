@@ -30,7 +30,7 @@ from momlint.model.bridged.network import net_of
 from momlint.model.bridged.requirements import requirements_of
 from momlint.model.bridged.stores import published_name
 from momlint.model.facts.stores import MANAGED_KAFKA, StoreSetting, replica_count
-from momlint.model.topology.covering import TopicIndex, covers, overlap
+from momlint.model.topology.covering import TopicIndex, covers, is_filter, overlap
 from momlint.model.topology.resolution.designed_members import namesakes_in
 from momlint.model.written_files import KAFKA_JOB
 from momlint.prove.bridged.stores.routes import RouteFinder
@@ -382,10 +382,27 @@ def _difference(sides: Sides, pinned: _PinnedCluster, zone: str, sites: list[str
     return Difference(draft, keys=(("site", pinned.name),))
 
 
+class KafkaTopics:
+    """Finds the store of a topic without a pass over all those of its cluster."""
+
+    def __init__(self) -> None:
+        self._by_cluster: dict[str, tuple[dict[str, Store], list[Store]]] = {}
+
+    def store_of(self, cluster: Cluster, topic: str) -> Store | None:
+        """Return the store with a topic's name, or else the first that covers it."""
+        if cluster.name not in self._by_cluster:
+            topics = [store for store in cluster.stores if store.is_topic]
+            wildcards = [store for store in topics if is_filter(store.name, "kafka")]
+            self._by_cluster[cluster.name] = {store.name: store for store in reversed(topics)}, wildcards
+        named, wildcards = self._by_cluster[cluster.name]
+        return named.get(topic) or next((store for store in wildcards if covers(store.name, topic, "kafka")), None)
+
+
 class MissingStores:
     """Looks for them in the designed clusters of one topology."""
 
     def __init__(self, sides: Sides) -> None:
+        self._topics = KafkaTopics()
         self._sides = sides
         self._topology = sides.topology
 
@@ -441,7 +458,7 @@ class MissingStores:
             # Without any declared topic or any job that could declare one, they are all declared elsewhere.
             if cluster is None or cluster.creates_topics or (not cluster.stores and self._has_no_clients(cluster)):
                 continue
-            if not any(store.is_topic and covers(store.name, topic.filter, "kafka") for store in cluster.stores):
+            if self._topics.store_of(cluster, topic.filter) is None:
                 yield self._difference(topic, cluster, "topic", "create the topic")
 
     @cached_property

@@ -8,7 +8,7 @@ from functools import cache, cached_property, partial
 from typing import Final
 
 from momlint.base.phrasing import counted, phrase
-from momlint.deployments.designs.clusters import MissingStores
+from momlint.deployments.designs.clusters import KafkaTopics, MissingStores
 from momlint.deployments.designs.context import DIFFERS, Difference, Sides, store_difference
 from momlint.deployments.designs.required_settings import (
     DeployedLinks,
@@ -25,7 +25,6 @@ from momlint.model.facts import settings as facts
 from momlint.model.facts.backlogs import ConfiguredLimit
 from momlint.model.facts.stores import Cluster, Store
 from momlint.model.network.clusters import location_of
-from momlint.model.topology.covering import covers
 from momlint.model.topology.partitions import StatedPartitions
 from momlint.prove.bridged.stores.routes import RouteFinder
 from momlint.readers.products.kafka.clustering.mirrored_topics import REMOTE_TOPIC
@@ -94,10 +93,16 @@ def _other_partitions(sides: Sides) -> Iterator[Difference]:
     published = {
         (topology.brokers[broker].id, topic.filter) for topic in topology.topics for broker in topic.publishers
     }
+    stores = KafkaTopics()
     counts = cache(lambda name: _partition_counts(servers_of[name]))
     for name, topic in sorted(published):
         entry, cluster = designed.entry_for(topic), clusters.get(name)
-        if entry is None or cluster is None or not servers_of[name] or (store := _store_of(cluster, topic)) is None:
+        if (
+            entry is None
+            or cluster is None
+            or not servers_of[name]
+            or (store := _store_of(stores, cluster, topic)) is None
+        ):
             continue
         count = counts(name).get(topic) or servers_of[name][0].get(_DEFAULT_PARTITIONS)
         found = 1 if count.text == "" else count.number
@@ -156,6 +161,7 @@ class _Files:
     def __init__(self, sides: Sides) -> None:
         self._sides = sides
         self._links = DeployedLinks(sides)
+        self._topics = KafkaTopics()
         #: The deployed name of each designed cluster.
         self._names = {own.name: sides.topology.brokers[broker].id for broker, own in sides.design.brokers.items()}
         self._clusters = {node: cluster for cluster in sides.topology.clusters for node in cluster.nodes}
@@ -187,7 +193,7 @@ class _Files:
     def topic_has(self, setting: Setting, cluster_name: str, topic: str) -> bool:
         """Return whether a topic has a setting from the moment at which it exists."""
         cluster = self._clusters.get(self._names.get(cluster_name, ""))
-        store = None if cluster is None else _store_of(cluster, topic)
+        store = None if cluster is None else _store_of(self._topics, cluster, topic)
         if cluster is None or store is None:
             return False
         stores = [store]
@@ -206,12 +212,8 @@ class _Files:
         return bool(flows) and all(flow is not None and _flow_has(flow, setting) for flow in flows)
 
 
-def _store_of(cluster: Cluster, topic: str) -> Store | None:
-    topics = [store for store in cluster.stores if store.is_topic]
-    named = (store for store in topics if store.name == topic)
-    matching = (store for store in topics if covers(store.name, topic, "kafka"))
-    default = cluster.default_topic if cluster.creates_topics else None
-    return next(named, None) or next(matching, default)
+def _store_of(topics: KafkaTopics, cluster: Cluster, topic: str) -> Store | None:
+    return topics.store_of(cluster, topic) or (cluster.default_topic if cluster.creates_topics else None)
 
 
 def _is_about(setting: Setting, key: str) -> bool:
