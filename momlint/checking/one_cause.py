@@ -154,6 +154,8 @@ def with_consequences_merged(findings: Sequence[Finding]) -> list[Finding]:
         if _stops_hop(finding):
             for copy in (finding, *finding.repeats):
                 faults.setdefault(copy.stable_location, cause)
+        if finding.kind == "unmatched-grant":
+            faults.setdefault(finding.stable_location, cause)
         if finding.reason == "client-near-miss" and finding.related:  # The writer may have the misspelt name.
             faults.setdefault((finding.related[0].file, finding.related[0].span), cause)
     _join_at_grants(findings, causes)

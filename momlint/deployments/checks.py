@@ -32,7 +32,7 @@ class ConfiguredPasses(DeploymentPasses):
             if loaded.topology is not None and loaded.topology.topics and loaded.index in opened.joined:
                 from momlint.deployments.closed_topics import add_closed_topics
 
-                add_closed_topics(part, loaded, opened.joined[loaded.index].network, options)
+                add_closed_topics(result, part, loaded, opened, options)
             if loaded.topology is not None and loaded.design is not None and not part.is_only_delivery:
                 from momlint.deployments.designs.checking import compare
                 from momlint.deployments.designs.context import Sides

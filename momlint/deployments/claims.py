@@ -19,6 +19,7 @@ from momlint.findings import CheckedRequirement, Position, Proof, ProvedStatemen
 from momlint.findings.census import CensusEntry, WorkloadOutcome, WorkloadRole
 from momlint.findings.verdict import Condition, EngineUse, Limit, Property, ReachingClient, Standing, add_engine_use
 from momlint.model.facts.stores import MANAGED_KAFKA
+from momlint.model.network.applications import client_id_of, link_sessions
 from momlint.model.network.broker import Broker
 from momlint.model.opened import Opened, real_location
 from momlint.model.topology.load import section_place
@@ -31,6 +32,7 @@ if TYPE_CHECKING:
     from momlint.model.facts.clients import ClientHop
     from momlint.model.network.network import Network
     from momlint.model.topology.load import LoadedTopology
+    from momlint.readers.formats.model import Service
 
 
 #: A link of a topology file states none of these.
@@ -73,19 +75,30 @@ def _links_between_projects(network: Network, opened: Opened) -> int:
     """Count the brokers that dial a pod of another project by a name that works only inside one Kubernetes cluster."""
     workloads = opened.workloads if isinstance(opened, OpenedDeployment) else {}
     callers = set()
-    for (caller, host, _), resolution in network.peers.resolutions.items():
+    # A mirror also resolves the names that identify its clusters. Its sessions have those that it dials.
+    mirrors = {client_id_of(broker.id): broker.id for broker in network.brokers.values() if link_sessions(broker)}
+    for (owner, host, _), resolution in network.peers.resolutions.items():
+        if client_id_of(owner) in mirrors:
+            continue
+        caller = mirrors.get(owner, owner)
         source = workloads.get(caller) if caller in network.brokers else None
         if source is None or source.pod is None or resolution.kind not in ("found", "foreign"):
             continue
-        name = service_of(host, "")[0]
         for id_ in network.brokers.keys() & resolution.targets:
             target = workloads.get(id_)
-            if target is None or target.pod is None or network.brokers[id_].project == network.brokers[caller].project:
+            if target is None or network.brokers[id_].project == network.brokers[caller].project:
                 continue
-            local_names = target.networks.get(f"{CLUSTER_NETWORK}/{target.pod.namespace.name}", ())
-            if not host.endswith(MULTI_CLUSTER) and (host in local_names or name in local_names):
+            if is_local_name(host, target):
                 callers.add(caller)
     return len(callers)
+
+
+def is_local_name(host: str, target: Service) -> bool:
+    """Return whether a host leads to a pod only from inside its Kubernetes cluster."""
+    if target.pod is None or host.endswith(MULTI_CLUSTER):
+        return False
+    local_names = target.networks.get(f"{CLUSTER_NETWORK}/{target.pod.namespace.name}", ())
+    return host in local_names or service_of(host, "")[0] in local_names
 
 
 def _omitted_replicas(network: Network) -> set[Limit]:

@@ -78,7 +78,7 @@ UNSTATED: Final = {
         computed-routes clusters-are-hubs external-addresses written-only
         groups-are-racks shared-store brokers-stay-up designed-zones bound-objects started-together
         guessed-values release-name release-namespace kubernetes-version api-versions unknown-values sample-settings
-        default-stage certificate-names local-libraries""",
+        default-stage certificate-names local-libraries other-logins""",
     "It records that the user has accepted a finding. Without that, the finding withholds the proof": """
         accepted-cycles accepted-labels accepted-exemptions""",
     "It concerns the order of events, the traffic or the state of a running system, which no file describes": """
@@ -86,7 +86,7 @@ UNSTATED: Final = {
         mirrors-synchronised racks-before-topics balanced-spread ready-members clients-rescheduled
         standby-backlog topics-before-clients base-runs empty-lookups values-combinations""",
     "It asks an operator to act, and so holds whatever the files say": """
-        links-are-returned links-move steady-bindings fewer-copies scripts-are-run""",
+        links-are-returned links-move steady-bindings fewer-copies scripts-are-run copied-secrets""",
     "It is a setting or a program that a design needs. Beside broker files, the checks read those instead": """
         bridge-acls connector-changes-keys connector-merges-topics connector-runs-link
         jetstream-source jetstream-origin three-brokers""",
@@ -610,6 +610,14 @@ _OF_DEPLOYMENTS: Final = {
         "Applications declare what the RabbitMQ bindings need and the files lack",
         "A binding without its exchange or queue routes nothing",
         lists="phrases",
+    ),
+    "other-logins": Wording(
+        "A login that was not read may use the required topics",
+        "No `KafkaUser` in the files has these rights",
+    ),
+    "copied-secrets": Wording(
+        "Someone copies the Secrets of each mirror's source to the mirror's site, and again when they are renewed",
+        "A mirror with an outdated certificate stops, although it shows Ready",
     ),
     "certificate-names": Wording(
         "Each certificate that the repository lacks has the name of its file",

@@ -13,7 +13,8 @@ why: >-
   Some fields cannot change once their object exists, such as the type of a queue or the key of a binding. The files
   are valid for a new installation, but the running system keeps the old value. Terraform also refuses to replace a
   resource that has `prevent_destroy`, and CloudFormation one that keeps its name. Kubernetes refuses any edit of a
-  claim template. No way of deploying a design can remove a partition. An unsupported edit, such as scaling Strimzi's controllers, is a warning. Only `check --base` runs this rule.
+  claim template. No way of deploying a design can remove a partition. Strimzi does not support other
+  controllers, and has no guard against them, so that edit is an error too. Any other unsupported edit is a warning. Only `check --base` runs this rule.
 remedy: >-
   Undo the edit. Declare a second object with the new value, move the clients to it, and then remove the first.
 mend: >-

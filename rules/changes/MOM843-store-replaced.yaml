@@ -14,7 +14,7 @@ why: >-
   A broker cannot rename a store, so Terraform deletes the old one with its messages. An operator deletes a store when
   its resource is pruned, even if a resource with another name now declares it. RabbitMQ deletes the bindings of a deleted
   exchange or queue. A broker with a renamed volume, StatefulSet or node pool starts empty, and so does a written folder under a new
-  project name. The loss of bindings alone is a warning. Only `check --base` runs this rule.
+  project name. A zonal volume cannot follow a node pool to another zone. The loss of bindings alone is a warning. Only `check --base` runs this rule.
 remedy: >-
   Keep the old store until it is drained. Before you rename a Kubernetes resource, apply the setting that retains its
   store. If the messages may be lost, add the old name to `changes.discard` in a topology file.

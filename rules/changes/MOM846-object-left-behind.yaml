@@ -11,7 +11,8 @@ verdict:
   unaffected: The other rules check the state that the broker keeps.
 why: >-
   An import of definitions deletes nothing. A removed binding, shovel or federation upstream still forwards messages,
-  and a binding with a new key exists beside the old one. Any other leftover is a note. Only `check --base` runs this
+  and a binding with a new key exists beside the old one. A `KafkaTopic` that is removed under `delete.topic.enable: false`
+  keeps its records only while that setting stays. Any other leftover is a note. Only `check --base` runs this
   rule.
 remedy: >-
   Delete the object from the broker when you apply the change, or keep it in the file.

@@ -10,7 +10,8 @@ verdict:
   fault: risky edit
   unaffected: The proofs cover the messages that are published after the change.
 why: >-
-  A shorter retention or a lower limit deletes stored messages, and so does a further cleanup policy. Those edits are
+  A shorter retention or a lower limit deletes stored messages, and so does a further cleanup policy. If a Strimzi
+  cluster loses `delete.topic.enable: false`, it deletes the topic of each `KafkaTopic` that was removed earlier. Those edits are
   errors. Two others are notes. More partitions send a key to another partition, so its messages can be read out of
   order. A Kafka broker must hand over its replicas before it is removed. Only `check --base` runs this rule.
 remedy: >-

@@ -55,7 +55,8 @@ verdict:
 why: >-
   The broker fails to start with this file or ignores the line, so the link carries no messages. This was confirmed on
   Mosquitto, nats-server, Kafka and RabbitMQ. momlint still checks the rest of the file.
-  The rule also reports a broker's workload, Service or custom resource that Kubernetes refuses.
+  The rule also reports a broker's workload, Service or custom resource that Kubernetes refuses, and a Kafka version that the
+  repository's release of Strimzi does not run.
   With `--base`, it reports a Compose file, manifest, overlay or chart that was read in the base, and that its tool now refuses.
   If no version is stated and only one of Mosquitto 2.0 and 2.1 refuses the file, the finding is a note.
 remedy: >-

@@ -7,6 +7,7 @@ file: mosquitto.conf
 reported_by:
   - readers/checks/applications.py
   - readers/checks/hops/access.py
+  - readers/products/kafka/mirrors/target_rights.py
   - readers/products/rabbitmq/packaging/operator_validation.py
 traits:
   may_repeat_broken_connection: true
@@ -18,6 +19,14 @@ verdict:
       doubts: [links, delivery]
       link: broken
       condition: permission
+    mirror-cannot-add-partitions:
+      obstacle: a mirror may stall
+    mirror-cannot-create:
+      doubts: [links, delivery]
+      obstacle: a mirror may stall
+    mirror-lacks-partitions:
+      doubts: [links, delivery]
+      obstacle: a mirror may stall
     user-without-permission:
       doubts: [client-access]
     client-lacks-right:
@@ -32,6 +41,11 @@ why: >-
   MOM808. This rule also reports a topic, group, queue or exchange that a client names and its user may not use. That
   is an error if the files show both sides. A client whose user has no right at all gets a warning. momlint
   reports none of these if a plugin, another back end or an unread file may grant the permission.
+
+
+  MirrorMaker needs `Create` on a mirrored topic that no file declares, and `Alter` to add the partitions that its source
+  gains. Without `Alter`, it stalls while it shows Ready. That is an error if the files give the source more partitions than
+  its mirror, or if `check --base` finds that a change adds partitions only at the source.
 remedy: >-
   Add the right that the finding names, or correct the name in the link or client. Then check again, because the new
   messages may form a loop.

@@ -431,7 +431,8 @@ kinds:
     severity: error
     why: >-
       On AWS, a policy, role or key does not admit the sender or poller, or a FIFO destination refuses its messages. An
-      internal RabbitMQ exchange refuses publishers.
+      internal RabbitMQ exchange refuses publishers. The ACLs of a broker allow a required topic to no application's login.
+      With Strimzi's `KafkaUser` resources, that is a warning unless the topology file is a design.
     remedy: >-
       Grant the access to that sender, or correct the setting that the finding names.
     file: main.tf

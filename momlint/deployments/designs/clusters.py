@@ -321,6 +321,39 @@ def empty_zones(sides: Sides) -> Iterator[Difference]:
             yield Difference(draft, keys=(("site", name),))
 
 
+def foreign_zones(sides: Sides) -> Iterator[Difference]:
+    """Yield a difference for each cluster that has pods which may run in none of its designed zones.
+
+    A design may call its zones `a` and `b`, whatever the nodes' labels are. That shows if no pin has any of its names.
+    """
+    if not sides.design.is_whole:
+        return
+    pinned_clusters = []
+    cluster_at = {node: cluster for cluster in sides.topology.clusters for node in cluster.nodes}
+    for broker, written in sides.design.brokers.items():
+        members = sides.loaded.origins.members.get(written.name)
+        cluster = cluster_at.get(sides.topology.brokers[broker].id)
+        if members and cluster and cluster.placement and all(member.entry.zone for member in members):
+            pins = [pin for pin in cluster.placement.pins if pin.domain == "zone" and pin.values]
+            pinned_clusters.append((written.name, members, {member.entry.zone for member in members}, pins))
+    if all(zones.isdisjoint(pin.values) for _, _, zones, pins in pinned_clusters for pin in pins):
+        return
+    for name, members, zones, pins in pinned_clusters:
+        if pin := next((pin for pin in pins if zones.isdisjoint(pin.values)), None):
+            designed = listed(sorted(map(str, zones)))
+            draft = Draft(
+                DIFFERS,
+                sides.topology.place.at_setting(pin.location),
+                phrase("design-foreign-zone", name=name, zone=pin.values[0], wanted=designed),
+                "pin the pods to a zone of the design, and first move any data that is on a zonal volume; "
+                "or change the design",
+                related=[RelatedDraft(members[0].place.below("zone"), "designed here")],
+                label="differs from the design",
+                data={"broker": name, "key": "zone"},
+            )
+            yield Difference(draft, keys=(("site", name),))
+
+
 def _pin_meant_for(cluster: Cluster, zone: str) -> Pin:
     """Return the pin of the members that are named after a zone, or else the last pin that repeats another."""
     assert cluster.placement is not None

@@ -38,6 +38,8 @@ DIFFERS: Final = "MOM855"
 UNCONFIRMED: Final = "MOM856"
 _HIDES_LINKS: Final = Effect.ROUTE | Effect.ADDRESS | Effect.LINK | Effect.BROKER | Effect.OUTSIDE
 _HIDES_TOPICS: Final = Effect.FILTER | Effect.TOPIC | Effect.RENAME
+#: The help of a finding names this many missing rights.
+_MAX_RIGHTS: Final = 6
 _WORD: Final = re.compile(r"[^\W\d_]+|\d+")
 
 
@@ -300,6 +302,19 @@ class Sides:
                 if login.peer == name_of(peer) and (missing := login.missing) and missing[0].actions == (action,):
                     place = self.topology.place.at_setting((owner.file_of(login.at), login.at.span))
                     return place, missing[0].advice, login.restriction
+        return None
+
+    def refused_mirror(self, ends: Ends) -> tuple[Place, str, Location | None] | None:
+        """Like `refused_right`, for a mirror between two units whose user lacks a right at one of them."""
+        peers, names = self.joined.network.peers, {self.topology.brokers[end].id for end in ends}
+        for mirror in peers.brokers.values():
+            name_of = {node.key: peers.name(mirror.id, node.key) for node in mirror.nodes}
+            if not mirror.shares_nodes or not names <= {*name_of.values()}:
+                continue
+            for login in mirror.logins:
+                if login.is_fatal and name_of.get(login.peer, login.peer) in names and (missing := login.missing):
+                    place = self.topology.place.at_setting((mirror.file_of(login.at), login.at.span))
+                    return place, "; ".join(dict.fromkeys(need.advice for need in missing[:_MAX_RIGHTS])), None
         return None
 
     def lines_of(self, ends: Ends) -> set[tuple[str, int]]:

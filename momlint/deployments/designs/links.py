@@ -169,12 +169,13 @@ class LinkComparison:
 
     def _missing(self, ends: Ends) -> Difference:
         sides, designed = self._sides, self._design.designed[ends]
-        if (refused := sides.refused_right(ends)) is not None:
+        if (refused := sides.refused_right(ends) or sides.refused_mirror(ends)) is not None:
             place, advice, permission = refused
             related = [RelatedDraft(designed[0].place, "designed here")]
             draft = self._draft(ends, phrase("design-link-without-right"), place, advice, related, "not permitted")
             difference = self._difference(draft, [("missing", frozenset(ends)), ("missing", sides.source(place))], ends)
-            return difference._replace(blame=permission)
+            file, span, _ = sides.loaded.locate(place)
+            return difference._replace(blame=permission, fault_lines=[(file, span.start.line)])
         places = {end: sides.config_place(end) for end in ends if end in sides.nodes}
         related = [RelatedDraft(place, f"`{sides.name(end)}` is configured here") for end, place in places.items()]
         help_ = "add the link to a broker's configuration; if it is made at run time, mark it `assumed: true`"

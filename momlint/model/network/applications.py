@@ -104,6 +104,8 @@ class LinkSession(NamedTuple):
     only_creates: bool = False
     #: Why it exists, if no setting shows that. The help of a finding starts with this clause.
     purpose: str = ""
+    #: Whether its login also creates the topics at its node, and adds partitions to them.
+    administers: bool = False
 
 
 def link_sessions(broker: Broker) -> list[LinkSession]:

@@ -161,6 +161,12 @@ class ClientRights(NamedTuple):
     file: str = ""
     #: The logins that may join no consumer group. They can read only the partitions that they assign themselves.
     without_groups: Collection[str] = ()
+    #: Set if other repositories may add logins. It is a clause that follows "unless".
+    doubt: str = ""
+    #: Whether input that was not read may add logins or rights.
+    has_unread_logins: bool = False
+    #: Returns the line that was probably meant to grant a filter to one of some logins, if there is one.
+    meant_grant: Callable[[Collection[str], str], Location | None] | None = None
 
     def allows_some(self, direction: Direction, filter_: str) -> bool:
         """Return whether some login may use some topic of a filter."""

@@ -25,6 +25,8 @@ class ManagedField(NamedTuple):
     value: str | None
     written: str = ""
     at: Scalar | None = None
+    #: The items of a field that several resources supply. An edit is located at the item that it adds.
+    items: tuple[Scalar, ...] = ()
 
 
 class BrokerData(NamedTuple):
@@ -48,6 +50,8 @@ class ManagedResource:
     can_exist: bool = True
     is_unmanaged: bool = False
     is_retained: bool = False
+    #: Whether it is a broker that refuses to delete its stores.
+    guards_stores: bool = False
     skips_updates: bool = False
     #: Whether an admission webhook judges its edits. A refusal then does not depend on the broker.
     has_webhook: bool = False

@@ -1,4 +1,4 @@
-"""Two Strimzi clusters with a mirror, and their design."""
+"""Two Strimzi clusters with a mirror in one Kubernetes cluster that spans two sites, and their design."""
 
 CLUSTER = """\
 apiVersion: kafka.strimzi.io/v1
@@ -60,6 +60,7 @@ failures:
   takeover: {east: [west]}
 """
 FILES = {
+    "kustomization.yaml": "resources: [east.yaml, west.yaml, mirror.yaml]\n",
     "east.yaml": CLUSTER.replace("NAME", "east"),
     "west.yaml": CLUSTER.replace("NAME", "west"),
     "mirror.yaml": MIRROR,

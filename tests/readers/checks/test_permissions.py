@@ -318,7 +318,7 @@ def acl(kind, name, *operations, pattern="literal", **more):
 
 
 WORKER = [acl("group", "mirrormaker2-cluster", "Read"), acl("topic", "mirrormaker2-", "All", pattern="prefix")]
-COPIES = acl("topic", "live.", "Write", pattern="prefix")
+COPIES = acl("topic", "live.", "Write", "Alter", pattern="prefix")
 
 
 def write_strimzi(acls, authorization=None, config=None):
@@ -351,7 +351,7 @@ def write_strimzi(acls, authorization=None, config=None):
         ([acl("topic", "*", "All")], REFUSED),
         ([WORKER[0], COPIES], REFUSED),
         ([*WORKER, acl("topic", "trips", "Write", pattern="prefix")], REFUSED),
-        ([*WORKER, acl("topic", "live.trips.eu", "Write"), acl("topic", "live.cabs", "Write")], []),
+        ([*WORKER, acl("topic", "live.trips.eu", "All"), acl("topic", "live.cabs", "All")], []),
         ([*WORKER, COPIES, acl("topic", "live.cabs", "Write", type="deny")], DROPPED),
         ([*WORKER, COPIES, acl("topic", "*", "All", type="deny", host="10.0.0.1")], []),
     ],

@@ -185,7 +185,11 @@ def _resource_object(facts: ManagedResource, project: Project) -> ManagedObject:
     scope, fields = scope_in(project, at.file), facts.fields
     if not resource.is_exact:
         fields = {name: value._replace(value=None) for name, value in fields.items()}
-    protections = {Protection.UNMANAGED: facts.is_unmanaged, Protection.RETAINED: facts.is_retained}
+    protections = {
+        Protection.UNMANAGED: facts.is_unmanaged,
+        Protection.RETAINED: facts.is_retained,
+        Protection.GUARDS_STORES: facts.guards_stores,
+    }
     return ManagedObject(
         kind=resource.kind,
         scope=scope,

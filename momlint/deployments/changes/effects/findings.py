@@ -22,6 +22,7 @@ from momlint.deployments.changes.effects.records import (
     ChangeEffect,
     FieldEdit,
     FieldValue,
+    ManagedObject,
     NamedObject,
     Persistence,
     RevisionSpan,
@@ -73,12 +74,17 @@ def problems_of(
     changes = [*_reported(changes)]
     used = {entry.at for entry in added if any(map(entry.is_about, changes))}
     problems = [_unused(entry) for entry in added if entry.at not in used]
-    for change in changes:
+    accepted = [change.effect in _DISCARDABLE and any(entry.is_about(change) for entry in added) for change in changes]
+    open_changes = [change for change, is_accepted in zip(changes, accepted, strict=True) if not is_accepted]
+    lost_parts = [change.old for change in open_changes if change.effect.is_loss and kinds()[change.old.kind].is_broker]
+    for change, is_accepted in zip(changes, accepted, strict=True):
+        if _follows_from(change, lost_parts):
+            continue
         problem = _problem(change)
         use = next((use for use in uses if use.is_about(change)), None)
         if change.effect is ChangeEffect.REMOVED and use and not kinds()[change.old.kind].is_broker:
             problem = _still_used(problem, use)
-        elif change.effect in _DISCARDABLE and any(entry.is_about(change) for entry in added):
+        elif is_accepted:
             continue
         elif change.is_protected:
             unprotect = f"first apply `{kinds()[change.old.kind].protection} = false` in a change of its own"
@@ -88,6 +94,15 @@ def problems_of(
         problems.append(problem)
     # The environments of one root module often have the same change.
     return [*{(problem.file, problem.span, problem.message): problem for problem in problems}.values()]
+
+
+def _follows_from(change: Change, lost_parts: Iterable[ManagedObject]) -> bool:
+    """Return whether an edit of a cluster is unsupported because it loses a part, such as a pool of controllers."""
+    if change.effect is not ChangeEffect.UNSUPPORTED:
+        return False
+    suppliers = {supplier.digest for edit in change.edits for supplier in edit.old.via}
+    own_parts = (part for part in lost_parts if part.broker == change.old.name and part.may_run_with(change.old))
+    return any(part.name in suppliers for part in own_parts)
 
 
 def edited_containers(units: Iterable[Unit], edited: Collection[str], workspace: Workspace) -> Iterator[Problem]:
@@ -209,12 +224,15 @@ def _problem(change: Change) -> Problem:
 
 def _severity(change: Change) -> Severity | None:
     """Return the severity, or None for that of the rule."""
-    is_idle = change.effect is ChangeEffect.LEFT_BEHIND and not kinds()[change.old.kind].is_route
+    is_active = kinds()[change.old.kind].is_route or change.is_deletion_pending
+    is_idle = change.effect is ChangeEffect.LEFT_BEHIND and not is_active
     is_possible = change.effect is ChangeEffect.CASCADED and not change.dependants
     if is_idle or is_possible or change.effect is ChangeEffect.APPLIED or change.persistence is not Persistence.KEPT:
         return Severity.NOTE
     if change.effect is ChangeEffect.PRUNED and kinds()[change.old.kind].is_created_once:
         return Severity.WARNING
+    if any(edit.fails for edit in change.edits):
+        return None
     return Severity.WARNING if change.effect in (ChangeEffect.UNSUPPORTED, ChangeEffect.CASCADED) else None
 
 
@@ -234,6 +252,8 @@ def _unused(entry: Mention) -> Problem:
 
 def describe(change: Change) -> str:
     """Return the sentence that states a change."""
+    if change.is_deletion_pending:
+        return _pending_deletion(change)
     effect = change.reason or _effect(change)
     if change.effect.is_loss and change.old.contents:
         effect = phrase("change-with-contents", effect=effect, stores=_listed(change.old.contents))
@@ -242,6 +262,14 @@ def describe(change: Change) -> str:
     if change.persistence is Persistence.ROLLING:
         return phrase("change-if-rolling", effect=effect)
     return phrase("change-if-kept", effect=effect)
+
+
+def _pending_deletion(change: Change) -> str:
+    kind = kinds()[change.old.kind]
+    subject = phrase("change-subject", noun=kind.noun, name=change.old.shown_name)
+    if change.new is None:
+        return phrase("change-deletion-pending", subject=subject)
+    return phrase("change-still-managed", actor=kind.actor, subject=subject, address=change.old.address)
 
 
 def _listed(objects: Iterable[NamedObject]) -> str:
@@ -365,7 +393,7 @@ def remedy(change: Change) -> str:
         return f"keep the {kind.noun}, or remove what depends on it too"
     if change.effect is ChangeEffect.UNCHECKED:
         return "supply the missing value with `--var`, or review what the deploying tool plans before you apply it"
-    if change.effect is ChangeEffect.LEFT_BEHIND:
+    if change.effect is ChangeEffect.LEFT_BEHIND and not change.is_deletion_pending:
         when = "once it is drained" if kind.is_store else "when you apply this change"
         return f"delete it from the broker {when}" + (f": `{old.delete_command}`" if old.delete_command else "")
     if change.edits:

@@ -109,7 +109,9 @@ class _Comparison:
 
     def changes_of(self, pair: ObjectPair) -> Iterator[Change]:
         """Yield the effects on one old object."""
-        is_unmanaged = any(Protection.UNMANAGED in managed.protections for managed in (pair.old, pair.new) if managed)
+        if pair.new is None and Protection.UNMANAGED in pair.old.protections:
+            pair = pair._replace(new=self._successor(pair))  # Another resource adopts the object, and edits it.
+        is_unmanaged = Protection.UNMANAGED in (pair.new or pair.old).protections
         if pair.new is None:
             changes = [*self._undeclared(pair)] or [Change(ChangeEffect.HARMLESS, pair.old)]
         else:

@@ -31,6 +31,7 @@ from momlint.deployments.changes.effects.records import (
     ManagedObject,
     NamedObject,
     Persistence,
+    Protection,
     document_fields,
     persistence_of,
 )
@@ -127,7 +128,43 @@ def _resource_changes(
             changes += _compared(managed, None)
         elif kinds()[managed.kind].is_store:
             changes.append(with_persistence(Change(ChangeEffect.UNCHECKED, managed)))
-    return with_dependants(_with_whole_clusters(changes, old), kept)
+    return with_dependants(_with_whole_clusters(_with_guards(changes, old, new), old), kept)
+
+
+def _with_guards(changes: Iterable[Change], old: Deployed, new: Deployed) -> list[Change]:
+    """Keep the stores of each broker that refuses deletions in both revisions.
+
+    The old resource then stays, and goes on managing the store. So the operator refuses a second resource for it.
+    """
+    before, after = _clusters_by_name(old), _clusters_by_name(new)
+    result = []
+    for change in changes:
+        store = change.old
+        is_deleted = change.effect in (ChangeEffect.REMOVED, ChangeEffect.PRUNED) and not kinds()[store.kind].is_broker
+        guards = _guards_of(store, before) if is_deleted else set()
+        if guards and guards == _guards_of(store, after):
+            effect = ChangeEffect.LEFT_BEHIND if change.new is None else ChangeEffect.REFUSED
+            result.append(replace(change, effect=effect, is_deletion_pending=True))
+        else:
+            result.append(change)
+    return result
+
+
+def _clusters_by_name(deployed: Deployed) -> dict[str, list[ManagedObject]]:
+    clusters: dict[str, list[ManagedObject]] = {}
+    for managed, _, _ in deployed.resources.values():
+        if kinds()[managed.kind].is_broker and not managed.broker:
+            clusters.setdefault(managed.shown_name, []).append(managed)
+    return clusters
+
+
+def _guards_of(store: ManagedObject, clusters: Mapping[str, Sequence[ManagedObject]]) -> set[str]:
+    """Return the addresses of the clusters that may hold a store, or none if one of them would delete it."""
+    namesakes = clusters.get(store.broker, ())
+    holders = [cluster for cluster in namesakes if store.may_run_with(cluster)] or namesakes
+    if all(Protection.GUARDS_STORES in cluster.protections for cluster in holders):
+        return {cluster.address for cluster in holders}
+    return set()
 
 
 def _ambiguous_changes(before: DeployedResource, successors: Sequence[DeployedResource]) -> list[Change]:

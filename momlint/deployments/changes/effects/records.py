@@ -35,7 +35,8 @@ def location_in(project: Project, at: Scalar) -> RevisionSpan:
 def field_value(field: ManagedField, project: Project) -> FieldValue:
     """Convert a field that a product describes."""
     at = location_in(project, field.at) if field.at else None
-    return FieldValue(field.value, at, expression=field.written, written=field.written)
+    via = tuple(Supplier(location_in(project, item), item.value) for item in field.items)
+    return FieldValue(field.value, at, expression=field.written, written=field.written, via=via)
 
 
 def documents_in(file: str, data: bytes) -> Sequence[Value]:
@@ -140,6 +141,8 @@ class Protection(enum.Enum):
     UNMANAGED = enum.auto()
     #: It outlives its resource, as with ``deletionPolicy: retain``.
     RETAINED = enum.auto()
+    #: It is a broker that refuses to delete its stores, as with ``delete.topic.enable: false``.
+    GUARDS_STORES = enum.auto()
 
 
 class Persistence(enum.Enum):
@@ -298,7 +301,7 @@ class ChangeEffect(enum.StrEnum):
 
 
 class FieldEdit(NamedTuple):
-    """The two values of a field. `remedy` and `actor` come from the row that matched."""
+    """The two values of a field. `remedy`, `actor` and `fails` come from the row that matched."""
 
     field: str
     old: FieldValue
@@ -307,6 +310,7 @@ class FieldEdit(NamedTuple):
     actor: str = ""
     #: Whether a row could decide the edit if both values were known.
     needs_value: bool = False
+    fails: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -321,6 +325,8 @@ class Change:
     is_prevented: bool = False
     #: Whether the provider's own protection has.
     is_protected: bool = False
+    #: Whether the broker refuses a deletion, which the operator then repeats until it succeeds.
+    is_deletion_pending: bool = False
     #: Whether the object moves to another scope, and whether its old or new address belongs to another object too.
     #: A ``moved`` block helps in neither case.
     is_between_scopes: bool = False

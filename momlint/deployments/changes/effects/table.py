@@ -49,7 +49,7 @@ def _judged(edit: FieldEdit, managed: ManagedObject) -> tuple[ChangeEffect, Fiel
         for row in covering:
             has_values = all(value_of(managed, other).value in values for other, values in row.where.items())
             if has_values and row.matches(edit.old.value, edit.new.value):
-                return row.effect, edit._replace(remedy=row.remedy, actor=row.actor)
+                return row.effect, edit._replace(remedy=row.remedy, actor=row.actor, fails=row.fails)
     return ChangeEffect.HARMLESS if kind.is_harmless(field) else ChangeEffect.UNCHECKED, edit
 
 
@@ -110,8 +110,11 @@ class EffectRow(NamedTuple):
     remedy: str = ""
     #: Who refuses the edit, if that is not the actor of the kind.
     actor: str = ""
+    #: Whether an unsupported edit is an error, and not a warning.
+    fails: bool = False
     #: ``older`` and ``newer`` compare versions. ``patch`` selects two that differ only in their third number.
-    when: Literal["changed", "lower", "higher", "older", "newer", "patch"] = "changed"
+    #: ``wider`` and ``disjoint`` compare lists.
+    when: Literal["changed", "lower", "higher", "older", "newer", "patch", "wider", "disjoint"] = "changed"
     #: The values that count as higher than any number.
     unlimited: Sequence[str] = ()
     #: The values that the field must have, or must not have. An empty string means that it is not set.
@@ -147,6 +150,9 @@ class EffectRow(NamedTuple):
         if self.when in ("older", "newer"):
             lower, higher = (new, old) if self.when == "older" else (old, new)
             return not parse_version(lower, "").at_least(*parse_version(higher, "").numbers)
+        if self.when in ("wider", "disjoint"):
+            old_items, new_items = set(old.split(", ")), set(new.split(", "))
+            return old_items < new_items if self.when == "wider" else old_items.isdisjoint(new_items)
         if self.when == "patch":
             before, after = (_VERSION.fullmatch(value.partition("@")[0]) for value in (old, new))
             return before is not None and after is not None and before.groups() == after.groups()

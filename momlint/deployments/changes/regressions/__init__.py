@@ -1,10 +1,11 @@
 """Reports what worked in the base revision and no longer does. ``check --base`` assumes that the base works.
 
-`revisions` reads the deployments that a change touches. Three checks compare them:
+`revisions` reads the deployments that a change touches. Four checks compare them:
 
 - `refused_files` reports a file that its own tool has begun to refuse.
 - `lost_connections` reports a client or a link whose broker is gone, and each client that is no longer checked.
 - `escalated_warnings` makes an error of a warning whose doubts are older than the change.
+- `stalled_mirrors` makes an error of a mirror that cannot follow the partitions which the change adds.
 
 MOM848 applies to any client that still runs and is no longer checked. A lost broker is only a warning if it depends on
 a guess, or if another Compose file in the folder has the broker without the client. A new Compose profile does not
@@ -40,6 +41,10 @@ def find_regressions(
 ) -> FileResult:
     """Adjust the work tree's `results`, and return the faults that neither they nor the `reported` effects have."""
     raise_regressions(revisions, results)
+    if any(finding.code == "MOM830" for result in results for finding in result.findings):
+        from momlint.deployments.changes.regressions.stalled_mirrors import raise_stalled_mirrors
+
+        raise_stalled_mirrors(revisions, results)
     findings = [*reported, *(finding for result in results for finding in result.findings)]
     lost = LostConnections(revisions, findings)
     problems = [*invalid_documents(revisions), *missing_resources(revisions)]

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from functools import cache, cached_property, partial
-from typing import Final
 
 from momlint.base.phrasing import counted, phrase
 from momlint.deployments.designs.clusters import KafkaTopics, MissingStores
@@ -31,10 +30,8 @@ from momlint.readers.products.kafka.clustering.mirrored_topics import REMOTE_TOP
 from momlint.readers.products.kafka.clustering.topics import retention_of
 from momlint.readers.products.kafka.membership import is_server
 from momlint.readers.products.kafka.mirrors.flows import MirrorFlow, flow_of
-from momlint.readers.products.kafka.model.declared import declared_topics
-from momlint.readers.products.kafka.model.servers import KafkaServer, ServerSetting, stated
-
-_DEFAULT_PARTITIONS: Final = "num.partitions"
+from momlint.readers.products.kafka.model.partitions import default_partitions, partitions_of
+from momlint.readers.products.kafka.model.servers import KafkaServer
 
 
 def differences(sides: Sides) -> Iterator[Difference]:
@@ -94,7 +91,7 @@ def _other_partitions(sides: Sides) -> Iterator[Difference]:
         (topology.brokers[broker].id, topic.filter) for topic in topology.topics for broker in topic.publishers
     }
     stores = KafkaTopics()
-    counts = cache(lambda name: _partition_counts(servers_of[name]))
+    counts = cache(lambda name: partitions_of(servers_of[name]))
     for name, topic in sorted(published):
         entry, cluster = designed.entry_for(topic), clusters.get(name)
         if (
@@ -104,25 +101,13 @@ def _other_partitions(sides: Sides) -> Iterator[Difference]:
             or (store := _store_of(stores, cluster, topic)) is None
         ):
             continue
-        count = counts(name).get(topic) or servers_of[name][0].get(_DEFAULT_PARTITIONS)
-        found = 1 if count.text == "" else count.number
+        count = counts(name).get(topic) or default_partitions(servers_of[name][0])
+        found = count.number
         if found not in (None, entry.partitions) and (store.name == topic or cluster.creates_topics):
             how = phrase("design-other-value", found=counted(found or 0, "partition"), wanted=entry.partitions)
             advice = f"set {f'`{count.name}`' if count.name else 'the partitions'} to {entry.partitions}"
             place, store = entry.place.below("partitions"), store._replace(name=topic)
             yield store_difference(cluster, store, place, count.location, how=how, advice=advice)
-
-
-def _partition_counts(servers: Iterable[KafkaServer]) -> dict[str, ServerSetting]:
-    """Return the partitions of each declared topic that does not take the brokers' default."""
-    counts = {}
-    for name, topic in declared_topics([request for server in servers for request in server.requests]).items():
-        if topic.replica_assignment is not None:
-            assignment = stated(topic.replica_assignment.sourced(), "")
-            counts[name] = assignment._replace(text=assignment.text and str(len(assignment.items)))
-        elif topic.partitions is not None and topic.partitions.value != "-1":
-            counts[name] = stated(topic.partitions.sourced(), "")
-    return counts
 
 
 def _servers_by_cluster(sides: Sides) -> dict[str, list[KafkaServer]]:

@@ -1,13 +1,20 @@
-"""Lists what any client may do at a Kafka cluster whose clients all log in with certificates."""
+"""Lists what any client may do at a Kafka cluster whose files have its ACLs.
+
+They do if all clients log in with certificates, or if Strimzi's ``KafkaUser`` resources hold the ACLs. Another
+repository may always add such a resource.
+"""
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Collection, Iterable, Sequence
 from functools import cache, partial
+from typing import Final
 
+from momlint.base.compound_names import misspells
 from momlint.model.facts.clients import Direction
-from momlint.model.network.applications import link_sessions
+from momlint.model.facts.stores import Location
+from momlint.model.network.applications import ClientSession, link_sessions
 from momlint.model.network.broker import Broker
 from momlint.model.network.network import Network
 from momlint.model.network.rights import ClientRights, Grant
@@ -15,7 +22,10 @@ from momlint.readers.products.kafka.access.users import KafkaPrincipals
 from momlint.readers.products.kafka.membership import is_server
 from momlint.readers.products.kafka.mirrors.flows import acl_overlap, glob_covers, glob_of
 from momlint.readers.products.kafka.model.acls import READ, WILDCARD, WRITE, common_name, grants_of
+from momlint.readers.products.kafka.model.declared import USERS
 from momlint.readers.products.kafka.model.servers import KafkaServer, setting_at
+
+_USER_ELSEWHERE: Final = "a `KafkaUser` outside these files has that right"
 
 
 class _Globs:
@@ -33,22 +43,26 @@ class _Globs:
 def client_rights(network: Network) -> Callable[[Broker, str], ClientRights | None]:
     """Return the function that describes a cluster. Its result is None unless the known ACLs alone decide."""
     clusters: dict[str, list[Broker]] = defaultdict(list)
-    of_links: set[str] = set()
+    sessions: list[ClientSession] = []
     for broker in network.brokers.values():
         if is_server(broker):
             clusters[network.peers.name(broker.id)].append(broker)
         else:
-            of_links.update(common_name(own.session.subject) for own in link_sessions(broker))
+            sessions += (own.session for own in link_sessions(broker))
 
     @cache
     def rights(name: str) -> ClientRights | None:
         servers = [broker.settings_as(KafkaServer) for broker in clusters[name]]
-        if not servers or not all(server.certificate_ports == server.logins.keys() for server in servers):
+        if not servers:
+            return None
+        has_operator = all(server.has_user_resources for server in servers)
+        if not has_operator and not all(server.certificate_ports == server.logins.keys() for server in servers):
             return None
         users = KafkaPrincipals(servers, with_commands=True)
         authoriser, first = users.authoriser, clusters[name][0]
         is_decided = authoriser.kind == "acls" and authoriser.is_exact and authoriser.allows_unlisted is False
-        if not (is_decided and any(users.all_acls()) and all(broker.is_fully_read for broker in clusters[name])):
+        is_read = all(broker.is_fully_read for broker in clusters[name])
+        if not is_decided or not (has_operator or (is_read and any(users.all_acls()))):
             return None
         of_servers = {server.certificate.common_name for server in servers if server.certificate}
         logins = dict.fromkeys([*sorted(authoriser.super_users), *users.by_principal, WILDCARD])
@@ -58,12 +72,43 @@ def client_rights(network: Network) -> Callable[[Broker, str], ClientRights | No
             logins,
             partial(_grants, users),
             _Globs(),
-            of_links=of_links | of_servers,
+            of_links=_logins_of(sessions, users) | of_servers,
             file=first.file_of(at),
             without_groups={login for login in logins if not _may_join_a_group(users, login)},
+            doubt=_USER_ELSEWHERE if has_operator else "",
+            has_unread_logins=has_operator and not (is_read and _has_all_users(users, servers)),
+            meant_grant=partial(_meant_grant, users) if has_operator else None,
         )
 
     return lambda broker, key: rights(network.peers.name(broker.id, key))
+
+
+def _logins_of(sessions: Iterable[ClientSession], users: KafkaPrincipals) -> set[str]:
+    """Return the principals of some sessions. The Secret of a user may have been copied to any namespace."""
+    logins = set()
+    for session in sessions:
+        user = users.named(session.user) if session.user else users.with_secrets(session.secrets, "")
+        logins.add(user.principal if user else common_name(session.subject))
+    return logins
+
+
+def _has_all_users(users: KafkaPrincipals, servers: Sequence[KafkaServer]) -> bool:
+    """Return whether each ``KafkaUser`` of the repository that may belong to a cluster was read."""
+    possible = (name for server in servers for kind, name in server.possible if kind == USERS)
+    are_exact = not users.uncertain and all(user.is_exact for user in users.by_principal.values())
+    return are_exact and all(users.named(name) is not None for name in possible)
+
+
+def _meant_grant(users: KafkaPrincipals, logins: Collection[str], filter_: str) -> Location | None:
+    """Return an ACL that names or misspells the topics of a filter, or else the only user. A denial comes first."""
+    own = [user for principal, user in users.by_principal.items() if principal in logins]
+    acls = [acl for user in own for acl in user.acls if acl.kind == "topic" and acl.glob]
+    matching = [acl for acl in acls if _Globs.intersection(acl.glob or "", filter_)]
+    matching.sort(key=lambda acl: acl.allows)
+    misspelt = (acl for acl in acls if misspells(acl.name or "", filter_))
+    if meant := next(iter(matching), None) or next(misspelt, None):
+        return meant.location
+    return own[0].location if len(own) == 1 else None
 
 
 def _grants(users: KafkaPrincipals, login: str, direction: Direction) -> tuple[Grant, ...]:

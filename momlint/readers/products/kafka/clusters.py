@@ -47,8 +47,10 @@ def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
         from momlint.readers.products.kafka.mirrors.links import apply_acls, link_flows
 
         names, targets = link_flows(linker, mirrors, dialled_clusters(mirrors, clusters, peers), len(clusters))
-        apply_acls(linker, mirrors, clusters)
-    names = name_clusters(brokers, names, peers)
+        names = name_clusters(brokers, names, peers)
+        apply_acls(linker, mirrors, clusters, names)
+    else:
+        names = name_clusters(brokers, names, peers)
     if any(route.size_limit for mirror in mirrors for route in mirror.routes):
         from momlint.readers.products.kafka.mirrors.connect import check_target_sizes
 

@@ -220,6 +220,15 @@ def add_pins(all_rules: Sequence[PodRules]) -> None:
                 rules.unknowns.append(pods.note(SCHEDULING, choice.at, reason))
 
 
+def pinned_zones(spec: Table) -> Scalar | None:
+    """Return the zones that a pod may use as a sorted list, located at the first. May raise `Invalid`."""
+    choices = [choice for choice in _choices(spec) if choice.key == ZONE]
+    if not choices:
+        return None
+    zones = frozenset.intersection(*(choice.values for choice in choices))
+    return choices[0].at.with_value(", ".join(sorted(zones)))
+
+
 def add_host_ports(all_rules: Sequence[PodRules]) -> None:
     """Separate the pods that need the same port of their machine."""
     users: dict[tuple[str, ...], list[tuple[PodRules, Scalar]]] = defaultdict(list)

@@ -21,6 +21,7 @@ from momlint.readers.products.kafka.model.acls import (
     ILLEGAL_IN_TOPICS,
     READ,
     WRITE,
+    Acl,
     grants_of,
     is_unknown,
     need_of,
@@ -74,6 +75,7 @@ class SessionGrants(NamedTuple):
     doubt: str
     #: Whether only the name of a certificate's file shows the user.
     is_name_assumed: bool
+    acls: tuple[Acl, ...]
 
 
 class ClusterAccounts:
@@ -151,7 +153,7 @@ class ClusterAccounts:
             return None
         acls = (*user.acls, *users.shared)
         grants = tuple(grant for kind, _, operation in _RIGHTS for grant in grants_of(acls, kind, operation))
-        return SessionGrants(grants, doubt, is_name_assumed=by_certificate and session.is_subject_assumed)
+        return SessionGrants(grants, doubt, is_name_assumed=by_certificate and session.is_subject_assumed, acls=acls)
 
     @cached_property
     def _certificates(self) -> CertificateUsers:

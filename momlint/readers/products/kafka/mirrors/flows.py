@@ -254,7 +254,11 @@ class FlowClients(NamedTuple):
         for node, admin in ((source, self.source_admin), (target, self.target_admin)):
             if admin and all(other.session.connections != admin.connections for other in sessions):
                 sessions.append(LinkSession(route.id, node, admin, only_creates=node == target))
-        return tuple(sessions)
+        admin_connections = self.target_admin.connections if self.target_admin else None
+        return tuple(
+            own._replace(administers=own.node == target and own.session.connections == admin_connections)
+            for own in sessions
+        )
 
 
 class FlowReader(ABC):

@@ -41,7 +41,9 @@ from momlint.readers.products.kafka.mirrors.flows import (
     is_local,
     is_route_to,
 )
+from momlint.readers.products.kafka.mirrors.target_rights import DeclaredPartitions, TargetRights
 from momlint.readers.products.kafka.model.acls import READ, WRITE, need_of
+from momlint.readers.products.kafka.model.partitions import partitions_of
 from momlint.readers.products.kafka.model.servers import KafkaServer
 from momlint.readers.products.linker import Linker
 from momlint.source.gaps import Effect
@@ -84,7 +86,7 @@ def link_flows(
     return names, {NodeId(linked.broker.id, linked.flow.route.remote.key) for linked in flows}
 
 
-def apply_acls(linker: Linker, mirrors: Sequence[Broker], clusters: Sequence[Sequence[Broker]]) -> None:
+def apply_acls(linker: Linker, mirrors: Sequence[Broker], clusters: Sequence[Sequence[Broker]], names: Names) -> None:
     """Record the logins of the mirrors at the `clusters`, and deny the topics for which they lack a right."""
     if not clusters:
         return
@@ -94,16 +96,33 @@ def apply_acls(linker: Linker, mirrors: Sequence[Broker], clusters: Sequence[Seq
     def accounts_of(number: int) -> ClusterAccounts:
         return ClusterAccounts("", [server.settings_as(KafkaServer) for server in clusters[number]], set())
 
+    named = {names[NodeId(servers[0].id)]: servers for servers in clusters}
+
+    @cache
+    def declared_at(name: str) -> DeclaredPartitions:
+        return DeclaredPartitions(
+            name, partitions_of([server.settings_as(KafkaServer) for server in named.get(name, ())])
+        )
+
     for mirror in mirrors:
         builder, client = linker.by_id[mirror.id], as_client(mirror)
+        administrators: dict[str | None, tuple[Login, SessionGrants]] = {}
         logins: dict[str | None, list[tuple[Login, Direction]]] = defaultdict(list)
         for own in link_sessions(mirror):
             if found := _login(client, own, linker.peers, lambda server: accounts_of(cluster_of[server.id])):
                 logins[own.route].append((found[0], own.direction))
                 if found[1].is_name_assumed:
                     builder.assumed.add("certificate-names")
+                if own.administers:
+                    administrators[own.route] = found
         permitted = [_permitted(builder, route, logins[route.id]) for route in builder.routes]
         builder.routes[:] = filter(None, permitted)
+        for route in builder.routes:
+            source, target = (names[NodeId(mirror.id, end.key)] for end in (route.local, route.remote))
+            if route.id in administrators and target in named:
+                login, grants = administrators[route.id]
+                rights = TargetRights(route, grants.acls, declared_at(source), declared_at(target), login.doubt)
+                linker.by_id[named[target][0].id].problems += rights.problems()
         builder.logins += (login._replace(ends_process=True) for login, _ in logins[None] if login.missing)
 
 
@@ -430,7 +449,9 @@ def _login(
             continue
         resolution, accounts = peers.resolution(client, address), accounts_at(server)
         is_reached = resolution.kind == "found" and (resolution.path is None or resolution.path.is_open is not False)
-        grants = accounts.all_grants(session._replace(port=peers.port_at(client, address))) if is_reached else None
+        # A user of the dialled cluster is in another namespace than the mirror if someone has copied its Secret.
+        dialling = session._replace(port=peers.port_at(client, address), namespace="")
+        grants = accounts.all_grants(dialling) if is_reached else None
         if grants is not None:
             login = Login(
                 connection.login_at or session.at,

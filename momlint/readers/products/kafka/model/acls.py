@@ -19,6 +19,8 @@ from momlint.source.values import Scalar, Table, Value, text_at, walk
 
 READ: Final = "Read"
 WRITE: Final = "Write"
+CREATE: Final = "Create"
+ALTER: Final = "Alter"
 ALL: Final = "All"
 #: As a literal name it matches every resource, and as a principal every user.
 WILDCARD: Final = "*"

@@ -60,6 +60,8 @@ class DeclaredListener(NamedTuple):
     #: Strimzi's type, such as ``tls`` or ``scram-sha-512``. It is empty if clients do not log in, and None if unknown.
     authentication: str | None = None
     authentication_at: Scalar | None = None
+    #: Whether it advertises names that resolve only in its Kubernetes cluster.
+    is_internal: bool = False
 
 
 class EntityOperators(NamedTuple):
@@ -99,6 +101,8 @@ class DeclaredCluster(NamedTuple):
     #: Whether clients can use no port besides those of `listeners`.
     has_all_listeners: bool = False
     authoriser: Authoriser = Authoriser()
+    #: Whether ``KafkaUser`` resources hold its ACLs.
+    has_user_resources: bool = False
     #: What the name of a user's Secret starts with, or None if that is unknown.
     secret_prefix: str | None = ""
     #: Pairs of `TOPICS` or `USERS` and a name, for the resources in other files that may belong to the cluster.

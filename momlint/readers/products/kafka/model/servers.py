@@ -233,6 +233,8 @@ class KafkaServer(Settings):
     authoriser: Authoriser = field(default_factory=Authoriser)
     #: How clients log in on each port. See `DeclaredListener.authentication`.
     logins: Mapping[int, str | None] = field(default_factory=dict)
+    #: The ports of the listeners that advertise names which resolve only in their Kubernetes cluster.
+    internal_ports: frozenset[int] = frozenset()
     #: The ports on which the certificate of a client is its login.
     certificate_ports: frozenset[int] = frozenset()
     #: The name in its own certificate, if all its listeners have one key store.
@@ -240,6 +242,7 @@ class KafkaServer(Settings):
     #: Whether its settings have a user of that name, even in a value that a variable replaces.
     names_own_certificate: bool = False
     #: As in `DeclaredCluster`.
+    has_user_resources: bool = False
     secret_prefix: str | None = ""
     possible: frozenset[tuple[str, str]] = frozenset()
     racks: Racks | None = None

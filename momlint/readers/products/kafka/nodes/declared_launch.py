@@ -76,6 +76,8 @@ def launch_declared(broker: BrokerBuilder, cluster: DeclaredCluster, requests: S
         requests=requests,
         authoriser=cluster.authoriser,
         logins=logins,
+        internal_ports=frozenset(listener.port for listener in cluster.listeners if listener.is_internal),
+        has_user_resources=cluster.has_user_resources,
         secret_prefix=cluster.secret_prefix,
         possible=cluster.possible,
         racks=cluster.racks,
@@ -114,7 +116,7 @@ def entity_problems(
         advice = f"add {entries} to `spec.entityOperator`; the resources then override any manual changes"
         yield _problem(operators.at, message, advice, ignored)
     users = _of_kind(own, "KafkaUser")
-    with_acls = [user for user in users if isinstance(user.body, Table) and user.body.get("acls")]
+    with_acls = [user for user in users if _has_acls(user)]
     if with_acls and operators.refuses_acls:
         message = phrase("acls-without-authorisation", users=_names(with_acls), cluster=cluster.name.value)
         advice = "remove the users' `authorization`, or enable simple authorisation once every client has its ACLs"
@@ -139,6 +141,16 @@ def _unusable_logins(cluster: DeclaredCluster, users: Sequence[ApiRequest]) -> I
             advice = f"give a listener the `authentication` type `{login}`, or change the type of the users"
             problem = _problem(listener.authentication_at or listener.name, message, advice, unusable, doubt)
             yield replace(problem, related=tuple(map(_login_of, unusable[:_MAX_RELATED])))
+    if "tls" in offered and offered <= {"", "tls"}:
+        # The operator gives such a user the ACLs of its plain name, and a certificate's principal starts with `CN=`.
+        for user in (user for user, login in zip(users, logins, strict=True) if not login and _has_acls(user)):
+            message = phrase("user-without-login", name=user.at.value, cluster=cluster.name.value)
+            advice = "add `authentication: {type: tls}`, or `tls-external` for a certificate of your own"
+            yield graded(Problem("MOM808", user.at.span, message, advice, file=user.at.source.file), doubt)
+
+
+def _has_acls(user: ApiRequest) -> bool:
+    return isinstance(user.body, Table) and bool(user.body.get("acls"))
 
 
 def _login_of(user: ApiRequest) -> Related:

@@ -123,6 +123,7 @@ def pod_of(kafka: KubernetesObject, node_pools: Sequence[KubernetesObject]) -> P
         zookeeper_store=_zookeeper_store(kafka) if uses_zookeeper else None,
         has_all_listeners=kafka.is_exact and _has_known_ports(spec, listeners),
         authoriser=authoriser_of(kafka)._replace(is_exact=settings is not None),
+        has_user_resources=True,
         secret_prefix=None if is_unknown(secret_prefix) else secret_prefix,
         racks=_racks(kafka, spec),
     )
@@ -235,12 +236,26 @@ def _listeners(spec: Table) -> Iterator[DeclaredListener]:
         name, port = stated(listener, "name"), number(text_at(listener, "port"))
         if name and port:
             login_at = stated(table_at(listener, "authentication"), "type")
-            yield DeclaredListener(name, port, switch_at(listener, "tls"), _login(listener), authentication_at=login_at)
+            yield DeclaredListener(
+                name,
+                port,
+                switch_at(listener, "tls"),
+                _login(listener),
+                authentication_at=login_at,
+                is_internal=_is_internal(listener),
+            )
     fixed = table_at(spec, "listeners")
     for key, fixed_port in _FIXED_PORTS.items():
         if key in fixed:
             uses_tls = YAML_BOOLEANS.get(text_at(fixed, key, "tls").lower(), key != "plain")
             yield DeclaredListener(fixed.at[key], fixed_port, uses_tls, _login(table_at(fixed, key)))
+
+
+def _is_internal(listener: Table) -> bool:
+    """Return whether a listener advertises the names that Kubernetes gives its pods or Services."""
+    paths = (path for path, _ in walk(listener.get("configuration")))
+    is_renamed = any(not path or path[-1].startswith("advertisedHost") for path in paths)
+    return text_at(listener, "type") in ("internal", "cluster-ip") and not is_renamed
 
 
 def _login(listener: Table) -> str | None:

@@ -1,4 +1,4 @@
-"""Describes the topics, storage and node counts that Strimzi manages.
+"""Describes the topics, storage, zones and node counts that Strimzi manages.
 
 The facts follow ``BatchingTopicController``, ``KafkaPool`` and ``StorageDiff`` in Strimzi's source.
 """
@@ -10,21 +10,24 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from momlint.model.network.broker import Broker
+from momlint.readers.formats.kubernetes.placement.affinity import pinned_zones
 from momlint.readers.formats.model import CustomResource
 from momlint.readers.products.kafka.packaging.strimzi_fields import CLUSTER_LABEL, tables_at
 from momlint.readers.products.managed import (
     BrokerData,
     ManagedField,
     ManagedResource,
+    as_boolean,
     as_bytes,
     as_integer,
     field_of,
     named_in,
     spec_field,
 )
-from momlint.source.values import Table, table_at, text_at, walk
+from momlint.source.values import Invalid, Scalar, Table, table_at, text_at, walk
 
 _STORAGE_TYPES: Final = ("ephemeral", "persistent-claim", "jbod")
+_DELETION: Final = "delete.topic.enable"
 _RETENTION: Final = {
     "retention.ms": ManagedField("604800000", "604800000"),
     "retention.bytes": ManagedField("-1", "-1"),
@@ -117,30 +120,56 @@ def _retention(kafka: CustomResource) -> dict[str, ManagedField]:
 def _cluster(kafka: CustomResource, pools: Sequence[CustomResource], data: BrokerData) -> ManagedResource:
     fields = _storage(table_at(kafka.body, "spec", "zookeeper", "storage"), "zookeeper.storage")
     fields |= {f"log.{key}": value for key, value in _retention(kafka).items()}
+    spec = table_at(kafka.body, "spec", "kafka")
+    fields[_DELETION] = field_of(table_at(spec, "config").get(_DELETION), "true", as_boolean)
+    if not pools or not all(table_at(pool.body, "spec", "template", "pod") for pool in pools):
+        fields["zone"] = _zones(spec)
     traits = {"broker"}
     if _uses_pools(kafka):
-        fields["node pools"] = _names(pools, kafka)
-        if controllers := [pool for pool in pools if "controller" in _roles(pool)]:
+        fields["node pools"] = _names([pool.name for pool in pools], kafka)
+        if controllers := [*_controller_pools(pools)]:
             fields["controller pools"] = _names(controllers, kafka)
         # The pods of a cluster without pools have the names that a pool called `kafka` gives them.
         traits = {"adopts-pods"} if any(pool.name.value == "kafka" for pool in pools) else set()
     else:
-        fields = _nodes(table_at(kafka.body, "spec", "kafka")) | fields | {"node pools": ManagedField("")}
+        fields = _nodes(spec) | fields | {"node pools": ManagedField("")}
     return ManagedResource(
         resource=kafka,
         name=kafka.name.value,
         fields=fields,
         data=data,
         traits=frozenset(traits),
+        guards_stores=kafka.is_exact and fields[_DELETION].value == "false",
         skips_updates=_annotation(kafka, "pause-reconciliation") == "true",
         refused_parts={"storage": "kafka.storage", "zookeeper": "zookeeper.storage"},
     )
 
 
-def _names(pools: Sequence[CustomResource], kafka: CustomResource) -> ManagedField:
+def _controller_pools(pools: Sequence[CustomResource]) -> Iterator[Scalar]:
+    """Yield the name of each pool that has a controller, located at that role."""
+    for pool in pools:
+        roles = (role for _, role in walk(table_at(pool.body, "spec").get("roles")) if role.value == "controller")
+        if role := next(roles, None):
+            yield role.with_value(pool.name.value)
+
+
+def _is_drained(pool: CustomResource) -> bool:
+    """Return whether a pool of brokers has no nodes. The operator removes only the brokers that hold no replicas."""
+    return pool.is_exact and _roles(pool) == {"broker"} and text_at(pool.body, "spec", "replicas") == "0"
+
+
+def _names(pools: Sequence[Scalar], kafka: CustomResource) -> ManagedField:
     """Return the names of some pools as a field of their cluster. Without any, they are in other files."""
-    names = ", ".join(sorted(pool.name.value for pool in pools))
-    return field_of(kafka.name.with_value(names), None)
+    names = ", ".join(sorted(pool.value for pool in pools))
+    return field_of(kafka.name.with_value(names), None)._replace(items=tuple(pools))
+
+
+def _zones(spec: Table) -> ManagedField:
+    """Return the zones to which the pod template in `spec` pins its pods."""
+    try:
+        return field_of(pinned_zones(table_at(spec, "template", "pod")))
+    except Invalid:
+        return ManagedField(None)  # The reader of the placement rules reports the malformed field.
 
 
 def _pool(pool: CustomResource) -> ManagedResource:
@@ -148,8 +177,8 @@ def _pool(pool: CustomResource) -> ManagedResource:
     return ManagedResource(
         resource=pool,
         name=pool.name.value,
-        fields=_nodes(spec) | {"cluster": field_of(pool.name.with_value(_cluster_name(pool)))},
-        data=BrokerData(_is_lasting([spec]), has_peers=True),
+        fields=_nodes(spec) | {"cluster": field_of(pool.name.with_value(_cluster_name(pool))), "zone": _zones(spec)},
+        data=BrokerData(is_lasting=False) if _is_drained(pool) else BrokerData(_is_lasting([spec]), has_peers=True),
         broker=_cluster_name(pool),
         traits=_roles(pool),
         refused_parts={"storage": "storage"},

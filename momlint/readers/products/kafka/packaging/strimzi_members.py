@@ -203,7 +203,7 @@ def possible_members(cluster: KubernetesCluster, kafka: KubernetesObject) -> Ite
     A mirror in another project counts as a topic with an unknown name.
     """
     if cluster.project.problems:
-        yield TOPICS, "${name}"  # A remote base may have further topics.
+        yield from ((key, "${name}") for key in _KINDS.values())  # A remote base may have further resources.
     inventory, project = inventory_of(cluster), cluster.project
     repository = inventory.repository
     others = [*listed_elsewhere(cluster, "Kafka", GROUP)]

@@ -27,9 +27,10 @@ from momlint.readers.products.kafka.packaging.strimzi_clients import (
     worker_settings,
 )
 from momlint.readers.products.kafka.packaging.strimzi_fields import CATALOGUE, GROUP
+from momlint.readers.products.kafka.packaging.strimzi_versions import version_refusals
 from momlint.source.gaps import as_fault
 from momlint.source.placeholders import unknown_names
-from momlint.source.values import Invalid, Scalar, Table, folder_of, overlaid, table_of
+from momlint.source.values import Invalid, Scalar, Table, folder_of, overlaid, table_at, table_of
 
 #: The connector setting for each field of a mirror. Later fields win.
 _PATTERNS = {
@@ -61,7 +62,8 @@ def read(cluster: KubernetesCluster) -> None:
                 cluster.pods.append(_legacy(resource, cluster))
     for pod in cluster.pods:
         if pod.owner.kind in ("KafkaMirrorMaker2", "KafkaConnector", "KafkaMirrorMaker"):
-            pod.problems += resource_problems(CATALOGUE, GROUP, pod.owner, cluster)
+            refusals = version_refusals(cluster, pod.owner, table_at(pod.owner.body, "spec"))
+            pod.problems += resource_problems(CATALOGUE, GROUP, pod.owner, cluster, refusals)
 
 
 def _legacy(resource: KubernetesObject, cluster: KubernetesCluster) -> Pod:

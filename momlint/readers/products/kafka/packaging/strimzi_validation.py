@@ -43,6 +43,7 @@ from momlint.readers.products.kafka.packaging.strimzi_fields import (
     tables_at,
 )
 from momlint.readers.products.kafka.packaging.strimzi_listeners import listener_refusals
+from momlint.readers.products.kafka.packaging.strimzi_versions import version_refusals
 from momlint.source.values import Scalar, Table, folder_of, table_at, text_at
 
 #: The settings that may not exceed the number of brokers, even if no client needs their topic.
@@ -69,6 +70,7 @@ def cluster_problems(
     brokers = sum(member.is_broker for member in declared.members)
     refusals = chain(
         listener_refusals(spec, brokers),
+        version_refusals(cluster, kafka, spec),
         _mode_refusals(kafka, pools, declared),
         _size_refusals(cluster, kafka, pools, declared),
         _authorisation_refusals(spec),
