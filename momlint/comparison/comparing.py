@@ -46,6 +46,7 @@ from momlint.deployments.changes.comparison import DeploymentChanges
 from momlint.findings import Finding, Problem, Report
 from momlint.findings.catalogue import selector_of
 from momlint.findings.locations import FILE_START
+from momlint.findings.verdict import Property
 from momlint.model.units import Unit
 from momlint.model.written_files import LIST_FILE
 from momlint.readers.inputs.discovery.discover import STDIN
@@ -500,6 +501,11 @@ def _with_units(results: Sequence[FileResult], units: Sequence[Unit]) -> list[Ch
     for unit in units:
         if matching := by_input.get(unit if isinstance(unit, str) else (unit.name, unit.files, unit.is_supplement)):
             checked.append(CheckedUnit(unit, matching.pop(0)))
+        elif (design := topology_file_of(unit)) is not None:
+            # A faulty design is checked without its written folder. A sound one only has to be rendered again.
+            alone = by_input.get(design)
+            if alone and Property.DESIGN not in alone[0].proof.checked:
+                checked.append(CheckedUnit(design, alone.pop(0)))
     return checked
 
 

@@ -16,6 +16,17 @@ LIST = Path("deploy/momlint-files.json")
 BRIDGE = "deploy/shop-1/mosquitto.conf"
 KEYS = "deployment: deploy\ndesign: true\n"
 OUTDATED = "this design has changed since its files were written"
+ZONES = """\
+momlint: 1
+routing: {product: kafka}
+brokers:
+  kafka-a: {cluster: main, zone: a}
+  kafka-b: {cluster: main, zone: b}
+  kafka-c: {cluster: main, zone: c}
+topics:
+  orders: {publishers: [main], subscribers: [main], replicas: 3, min_insync_replicas: 2}
+failures: {tolerate: {zones: 1}}
+"""
 
 
 def check(run, *arguments):
@@ -169,10 +180,30 @@ def test_an_excluded_or_removed_folder_is_not_compared(run):
     assert check(run) == (0, [])
 
 
-def test_a_change_that_deletes_the_list_drops_the_comparison(run):
-    render(run, shops())
+def commit_the_base():
     for words in ("init --quiet", "add --all", "-c user.name=a -c user.email=a@example.org commit --quiet -m base"):
         subprocess.run(["git", *words.split()], check=True)
+
+
+@pytest.mark.slow
+def test_a_change_that_breaks_a_written_design_is_reported_at_its_line(run):
+    render(run, ZONES)
+    commit_the_base()
+    edit("topology.yaml", "replicas: 3", "partitions: 2, replicas: 3")
+    outdated = run("check", "--base", "HEAD").out
+    assert OUTDATED in outdated
+    assert "--> topology.yaml:1:" in outdated
+
+    edit("topology.yaml", "zone: c", "zone: b")
+    code, output, _ = run("check", "--base", "HEAD")
+    assert (code, output.count("error["), OUTDATED in output) == (1, 1, False)
+    assert "--> topology.yaml:6:" in output
+    assert "the change causes this" in output
+
+
+def test_a_change_that_deletes_the_list_drops_the_comparison(run):
+    render(run, shops())
+    commit_the_base()
     assert check(run, "--base", "HEAD") == (0, [])
     LIST.unlink()
     output = run("check", "--base", "HEAD").out

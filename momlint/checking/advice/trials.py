@@ -537,8 +537,8 @@ def open_regrouped(
     Raise `UsageError` if no deployment has the files of the unit any more.
     """
     if isinstance(unit, str):
-        # The edit may let a topology file find its deployment.
-        named = units_of([unit], workspace, {unit: TOPOLOGY})
+        # The edit may let a topology file find its deployment. A written folder follows only the next ``render``.
+        named = units_of([unit], workspace._replace(compares_written_folders=False), {unit: TOPOLOGY})
         return open_unit(named[0] if len(named) == 1 else unit, workspace, complete)
     if unit.described_by is not None and not unit.is_supplement:
         units = units_of([unit.described_by.file], workspace, {unit.described_by.file: TOPOLOGY})
