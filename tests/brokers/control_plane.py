@@ -22,6 +22,7 @@ ZONE = "topology.kubernetes.io/zone"
 
 _CORE, _APPS = "/api/v1", "/apis/apps/v1"
 _BUDGETS = ("/apis/policy/v1", "poddisruptionbudgets")
+_DEFINITIONS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
 _SLICES = ("/apis/discovery.k8s.io/v1", "endpointslices")
 #: What the controllers create, with each owner before its dependants.
 _GENERATED = (
@@ -87,6 +88,18 @@ class ControlPlane:
         if refusal is None and not dry_run:
             self._applied.add(own_path)
         return refusal
+
+    def define(self, definition: Manifest) -> None:
+        """Add a CustomResourceDefinition, which `clear` keeps, and wait until the API server serves its kind."""
+        self._ask("POST", f"{_DEFINITIONS}?fieldValidation=Strict", definition)
+        spec = definition["spec"]
+        api = f"/apis/{spec['group']}/{spec['versions'][0]['name']}"
+
+        def is_served() -> bool:
+            self._resources.pop(api, None)
+            return self._resource(api, spec["names"]["kind"]) is not None
+
+        self._programs.wait_until(is_served)
 
     def update_refusal(self, before: Manifest, after: Manifest) -> str | None:
         """Empty the cluster and create `before`. Return why the API server refuses to change it to `after`, or None."""
