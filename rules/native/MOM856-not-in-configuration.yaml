@@ -32,7 +32,7 @@ why: >-
   The topology file adds a link between two brokers whose configuration has none, or overrides their `transit` or
   `guard`. momlint checks the network as it is written, so a proof would not be about the running brokers. With
   `design: true`, the rule reports a setting that momlint cannot compare. It also reports a folder of
-  `momlint render --to compose` whose design is missing, or that cannot be compared with it.
+  `momlint render` whose design is missing, or that cannot be compared with it.
 remedy: >-
   Add the link to the configuration, or remove it from the topology file. If the link is made at run time, or something
   else enforces the setting, add `assumed: true` to the link or the broker. The verdict then names it.

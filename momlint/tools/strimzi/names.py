@@ -10,13 +10,14 @@ import re
 from typing import Final
 
 from momlint.base.versions import parse_version
+from momlint.model.facts.strimzi_releases import KAFKA_VERSIONS
 from momlint.model.written_files import BASES, KUSTOMIZATION, OVERLAYS
 from momlint.plan.design import Login, application_login
 from momlint.plan.kafka.records import PlannedCluster, PlannedFlow, PlannedServer
 
 STRIMZI_RELEASE: Final = "1.4"
-#: The supported entries of that release's ``kafka-versions.yaml``. The last one is the default.
-KAFKA_RELEASES: Final = ((4, 3, 0), (4, 3, 1), (4, 3, 2), (4, 4, 0))
+#: The releases of Kafka that it runs. The last one is the default.
+KAFKA_RELEASES: Final = [parse_version(text, "").numbers for text in KAFKA_VERSIONS[f"{STRIMZI_RELEASE}.0"]]
 #: The site of a cluster that states none.
 DEFAULT_SITE: Final = "production"
 INNER_PORT: Final = 9093

@@ -7,7 +7,7 @@ leaves the files. A retired topic becomes unmanaged, a retired login loses its r
 from __future__ import annotations
 
 import json
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
@@ -124,7 +124,8 @@ class _Printer:
         changed = changed_values(cluster.values)
         values = [value for value in cluster.values if value in changed or value.setting in _ALWAYS_STATED]
         outer_hosts = names.outer_hosts(cluster) if cluster.name in self._dialled else []
-        pools = [self._pool(cluster, server) for server in cluster.servers]
+        per_zone = Counter(map(names.zone_of, cluster.servers))
+        pools = [self._pool(cluster, server, per_zone) for server in cluster.servers]
         settings = [[value for _, value in values], outer_hosts, cluster.creates_topics, cluster.default_partitions]
 
         own_item, *server_items = kafka.server_items(cluster)
@@ -158,7 +159,8 @@ class _Printer:
             users=self._users(cluster),
         )
 
-    def _pool(self, cluster: PlannedCluster, server: PlannedServer) -> _Pool:
+    def _pool(self, cluster: PlannedCluster, server: PlannedServer, per_zone: Counter[str | None]) -> _Pool:
+        """Return the pool of a server. Servers may share a machine only if the design survives their whole zone."""
         roles = {"broker": server.is_broker, "controller": server.is_controller}
         zone = names.zone_of(server)
         return _Pool(
@@ -166,7 +168,7 @@ class _Printer:
             self._numbers.node_id(cluster.name, server.host),
             [role for role, has_role in roles.items() if has_role],
             zone,
-            needs_own_machine=zone is None or bool(self._tolerate.machines or self._tolerate.drains),
+            needs_own_machine=zone is None or (per_zone[zone] > 1 and not self._tolerate.zones),
         )
 
     def _topics(self, cluster: PlannedCluster) -> list[_Topic]:

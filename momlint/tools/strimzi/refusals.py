@@ -74,7 +74,7 @@ def _growth_refusals(design: Design, cluster: PlannedCluster) -> Iterator[Refusa
     needed = internal_replicas(cluster)
     most = max([needed, *(topic.replication.replicas for topic in cluster.topics.values())])
     for tolerate in tolerates:
-        keys = [key for key in ("zones", "brokers", "machines", "drains") if key in tolerate.key_places]
+        keys = [key for key in ("zones", "brokers") if key in tolerate.key_places]
         if keys and start["internal_replicas"] < needed:
             had = counted(start["internal_replicas"], "replica")
             reason = f"the proof needs {needed} replicas of Kafka's own topics, but `{cluster.name}` created {had}"

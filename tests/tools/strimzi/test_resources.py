@@ -45,12 +45,13 @@ def test_one_cluster_gets_a_base_and_an_overlay(run):
     assert allowed == [True, True, False, False]
 
 
-def test_servers_without_zones_need_a_machine_each(run):
+@pytest.mark.parametrize("zone", ["", ", zone: a"], ids=["no zone", "one zone"])
+def test_servers_that_no_zone_keeps_apart_need_a_machine_each(run, zone):
     output = written(
         run,
         design(
             f"orders: {{publishers: [log], subscribers: [log], {SAFE}}}",
-            brokers='{"log-{n}": {for_each: {n: 1..3}, cluster: log}}',
+            brokers='{"log-{n}": {for_each: {n: 1..3}, cluster: log' + zone + "}}",
         ),
     )
     assert "a node for each server" in output
