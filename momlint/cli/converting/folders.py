@@ -116,7 +116,9 @@ def _render(
 
     progress("checking the files")
     unedited, future = rendering.unedited, rendering.future
-    check = partial(check_files, design.loaded, output, progress=progress, max_file_mb=run.arguments.max_file_mb)
+    check = partial(
+        check_files, design.loaded, output, progress=progress, max_file_mb=run.arguments.max_file_mb, target=target.name
+    )
     confirmation = check(future)
     if confirmation.has_failed:
         without_owner = confirmation if future == unedited else check(unedited)

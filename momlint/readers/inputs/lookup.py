@@ -68,16 +68,19 @@ def named_by(file: str, workspace: Workspace) -> list[Deployment]:
         return []  # The file stays a unit of its own, and `explain_failure` reports the reason.
 
 
-def written_to(document: DocumentRef, folder: str, workspace: Workspace) -> Deployment | None:
-    """Return the deployment in a folder that was written from a document, or None if the folder has no single one."""
+def written_to(document: DocumentRef, folder: str, workspace: Workspace, *, has_overlays: bool) -> list[Deployment]:
+    """Return the single deployment in a folder that was written from a document, if it has one.
+
+    A folder that `has_overlays` may have several environments, and the document then describes each.
+    """
     loaded = documents_of(document.file, workspace, folder)[document.number].loaded
     workspace = workspace_of(document.file, workspace).searching(folder)
     found = deployments_at(folder, workspace, hosts_for_clients(loaded.checked))
     try:
-        deployment = _selected(found, loaded, workspace)
+        deployments = [_selected(found, loaded, workspace)]
     except _NotFound:
-        return None
-    return deployment._replace(described_by=document._replace(written_to=folder))
+        deployments = [_selected([each], loaded, workspace) for each in found if has_overlays]
+    return [deployment._replace(described_by=document._replace(written_to=folder)) for deployment in deployments]
 
 
 def explain_failure(loaded: LoadedTopology, reject: Reject, workspace: Workspace) -> None:

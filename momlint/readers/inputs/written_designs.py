@@ -35,9 +35,10 @@ def with_written_folders(
         if named and is_design(documents[number].checked):
             deployments[deployments.index(named[0])] = _marked(named[0], written)
             continue
-        deployment = attempt(partial(written_to, document, written.folder, workspace))
-        if deployment is not None and _starts(deployment, written):
-            deployments.append(_marked(deployment, written))
+        has_overlays = written.listed.target == STRIMZI
+        found = attempt(partial(written_to, document, written.folder, workspace, has_overlays=has_overlays)) or []
+        if started := [_marked(deployment, written) for deployment in found if _starts(deployment, written)]:
+            deployments += started
             if not documents[number].is_manifest():
                 covered[written.design].add(number)
     replaced = {file for file, numbers in covered.items() if len(numbers) == len(outlines_of(file, workspace))}

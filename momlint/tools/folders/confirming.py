@@ -1,7 +1,8 @@
 """Checks a folder as it will be, as a user would with ``deployment`` and ``design: true``.
 
 The check runs on a temporary copy of the design and of the folder, so the readers see nothing but the files. The copy
-has no ``secrets/``, like a fresh clone.
+has no ``secrets/``, like a fresh clone. Those two keys select one deployment. So a folder with overlays gets a short
+list instead, which makes the check compare each of its environments.
 
 If the check fails, `blamed_line` finds the owner's line that causes it.
 """
@@ -19,6 +20,8 @@ from typing import Final, NamedTuple
 from momlint.findings import Report, Severity
 from momlint.findings.verdict import Status
 from momlint.model.topology.load import LoadedTopology
+from momlint.model.topology.named_files import digest_of_design
+from momlint.model.written_files import COMPOSE, LIST_FILE, FileList
 from momlint.run.checking import Run
 from momlint.run.options import Arguments
 from momlint.run.settings import Config
@@ -62,13 +65,14 @@ def check_files(
     files: Mapping[str, bytes],
     progress: Callable[[str], None],
     max_file_mb: int | None = None,
+    target: str = COMPOSE,
 ) -> Confirmation:
     """Check a design with the `files` that its `folder` will have. Raises `OSError`."""
     with tempfile.TemporaryDirectory(prefix="momlint-") as scratch:
         root = os.path.realpath(scratch)
         # A path that leaves the folder must stay in the copy.
         depth = max(path.split("/").count(os.pardir) for path in files)
-        copies = _copy_design(loaded, os.path.join(root, *["outer"] * depth))
+        copies = _copy_design(loaded, os.path.join(root, *["outer"] * depth), names_folder=target == COMPOSE)
         design = copies[loaded.source.file]
         copied_folder = os.path.join(os.path.dirname(design), _FOLDER)
         originals = {copied_folder: os.path.normpath(folder)} | {copy: file for file, copy in copies.items()}
@@ -78,6 +82,8 @@ def check_files(
                 _write(copy, content)
             if path.startswith(f"{os.pardir}/"):
                 originals[copy] = os.path.normpath(os.path.join(folder, path))
+        if target != COMPOSE:
+            _write(os.path.join(copied_folder, LIST_FILE), _short_list(loaded, target).encoded())
         arguments = Arguments([design], ignore=_ADVICE, root=root, max_file_mb=max_file_mb, no_respect_gitignore=True)
         run = Run(arguments, settings=Config())
         with run.on_all_cores():
@@ -146,13 +152,21 @@ def _without(files: Mapping[str, bytes], lines: Collection[OwnLine]) -> dict[str
     return result
 
 
-def _copy_design(loaded: LoadedTopology, root: str) -> dict[str, str]:
+def _short_list(loaded: LoadedTopology, target: str) -> FileList:
+    """Return a list that only names the copy of a design. A valid list has some plan."""
+    assert loaded.topology is not None
+    design = f"{os.pardir}/{os.path.basename(loaded.source.file)}"
+    digest = digest_of_design(loaded)
+    return FileList(target, design, loaded.topology.name, design_digest=digest, plan={"cluster": {}})
+
+
+def _copy_design(loaded: LoadedTopology, root: str, *, names_folder: bool) -> dict[str, str]:
     """Copy a design with its includes and tables, and return the path of each copy."""
     originals = {source.file: os.path.abspath(source.file) for source in loaded.sources}
     common = os.path.commonpath([os.path.dirname(path) for path in originals.values()])
     copies = {file: os.path.join(root, os.path.relpath(path, common)) for file, path in originals.items()}
     texts = {source.file: source.text for source, _ in loaded.documents}
-    texts[loaded.source.file] = _with_deployment(loaded)
+    texts[loaded.source.file] = _own_document(loaded, names_folder=names_folder)
     for file, copy in copies.items():
         if file in texts:
             _write(copy, texts[file].encode())
@@ -164,14 +178,16 @@ def _copy_design(loaded: LoadedTopology, root: str) -> dict[str, str]:
     return copies
 
 
-def _with_deployment(loaded: LoadedTopology) -> str:
-    """Return the design's own document, with the two keys that compare it with the files. No line moves."""
+def _own_document(loaded: LoadedTopology, *, names_folder: bool) -> str:
+    """Return the design's own document. If it `names_folder`, two keys compare it with the files. No line moves."""
     source, document = loaded.documents[0]
     root = document.root
     assert isinstance(root, MappingNode)
     lines = source.lines[root.start_line : root.end_line + 1]
     margin, first = " " * root.start_column, lines[0][root.start_column :]
-    if first.startswith("{"):
+    if not names_folder:
+        lines[0] = margin + first
+    elif first.startswith("{"):
         lines[0] = f"{{deployment: {_FOLDER}, design: true, {first[1:]}"
     else:
         lines[0] = margin + first

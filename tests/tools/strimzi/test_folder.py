@@ -82,6 +82,18 @@ def test_a_patch_that_breaks_a_promise_is_an_error_at_its_line(run):
 
 
 @pytest.mark.slow
+def test_a_further_environment_is_compared_too(run):
+    written(run, ONE_CLUSTER)
+    overlay = Path(shutil.copytree(OVERLAY.parent, Path("deploy/overlays/staging")), OVERLAY.name)
+    edit(overlay, "namespace: kafka", "namespace: staging")
+    written(run, ONE_CLUSTER)
+    assert run("check", "topology.yaml").code == 0
+    overlay.write_text(overlay.read_text() + ONE_REPLICA)
+    for code, output, _ in (run("check", "topology.yaml"), render(run)):
+        assert (code, f"--> {overlay}:" in output) == (1, True), output
+
+
+@pytest.mark.slow
 def test_the_check_reads_a_component_outside_the_folder(run):
     written(run, ONE_CLUSTER)
     Path("shared").mkdir()
@@ -134,3 +146,9 @@ def test_base_accepts_a_rendered_change(run):
     written(run, edited(edited(TWO_SITES, "partitions: 4", "partitions: 8"), '["orders.*"]', "[orders.new]"))
     ran = run("check", "--base", "HEAD")
     assert ran.code == 0, ran.out
+
+
+@pytest.mark.slow
+def test_only_the_chosen_design_of_a_file_is_compared(run):
+    broken = "name: draft\n" + edited(ONE_CLUSTER, "replicas: 3", "replicas: 2")
+    written(run, f"{broken}---\nname: shop\n{ONE_CLUSTER}", "--topology", "shop")
