@@ -122,9 +122,9 @@ def _applying(overlays: Mapping[str, str], flows: Sequence[PlannedFlow]) -> str:
 def _for_new_clusters(clusters: Sequence[PlannedCluster]) -> Iterator[str]:
     subject = f"The files of {listed([cluster.name for cluster in clusters])}"
     yield f"{subject} are for a new cluster. In an existing one, Strimzi would erase the topics' other settings."
-    name = clusters[0].name
-    secrets = f"`{names.application_user(name)}` and `{names.authority_secret(name)}`"
-    yield f"Clients of `{name}` dial `{names.inner_address(name)}`, with the certificates in the Secrets {secrets}."
+    for name in (cluster.name for cluster in clusters):
+        secrets = f"`{names.application_user(name)}` and `{names.authority_secret(name)}`"
+        yield f"Clients of `{name}` dial `{names.inner_address(name)}`, with the certificates in the Secrets {secrets}."
 
 
 def _connections(flows: Sequence[PlannedFlow]) -> Iterator[str]:
@@ -142,6 +142,8 @@ def _connections(flows: Sequence[PlannedFlow]) -> Iterator[str]:
     for name, source in sources.items():
         service = f"the Service `{names.outer_service(name)}` of the site `{names.site_of(source)}`"
         yield f"Point the name `{names.outer_hosts(source)[0]}` at {service}."
+    if sources:
+        yield "Such a Service is a load balancer, which may be public unless the overlay makes it private."
     for (origin, site), copied in secrets.items():
         yield f"Copy the Secrets {joined([f'`{name}`' for name in copied])} from the site `{origin}` to `{site}`."
     if secrets:

@@ -72,6 +72,9 @@ def test_the_starter_has_three_controllers_in_each_cluster(run):
 def test_a_mirror_runs_at_its_target_and_dials_the_outer_listener(run):
     output = written(run, TWO_SITES)
     assert "Point the name `east.east.internal` at the Service `east-kafka-outer-bootstrap`" in output
+    assert "a load balancer, which may be public" in output
+    for cluster in ("east", "west"):
+        assert f"Clients of `{cluster}` dial `{cluster}-kafka-bootstrap:9093`" in output
     assert "`east-cluster-ca-cert` and `link-east-to-west-at-east` from the site `east` to `west`" in output
     assert resources("KafkaMirrorMaker2", "east") == {}
     workers = spec("KafkaMirrorMaker2", "east-to-west", "west")
