@@ -19,8 +19,8 @@ from momlint.deployments.designs.clusters import ClusterComparison, empty_zones,
 from momlint.deployments.designs.compose import invalid_host_names, refused_services, unmounted_scripts, unread_jobs
 from momlint.deployments.designs.consequences import consequences_of
 from momlint.deployments.designs.context import DIFFERS, Difference, Sides
+from momlint.deployments.designs.kubernetes_mirrors import MirrorComparison
 from momlint.deployments.designs.links import LinkComparison
-from momlint.deployments.designs.mirror_sites import ends_at_other_sites
 from momlint.deployments.designs.products import kafka, mosquitto, nats, rabbitmq
 from momlint.deployments.designs.required_settings import judged, settings_of_design
 from momlint.deployments.designs.written_links import BrokerSettings, unconfirmed_links
@@ -81,9 +81,9 @@ def compare(result: FileResult, part: TopologyFindings, sides: Sides, options: O
     elif sides.loaded.origins.members:
         result.proof.limits |= {Limit("written-members")}
     differences += (*BrokerSettings(sides).differences(), *misplaced_clusters(sides), *foreign_zones(sides))
-    remote_ends = [*ends_at_other_sites(sides)]
-    differences += (end.difference(sides) for end in remote_ends if end.is_internal)
-    if any(end.session.secrets or end.session.user for end in remote_ends):
+    mirrors = MirrorComparison(sides)
+    differences += mirrors.differences()
+    if mirrors.needs_copied_secrets:
         add_proof(result.proof, Proof(assumed={"copied-secrets": 0}))
     mistakes = _by_mistake(differences, f"{sides.loaded.source.file} {sides.topology.name}")
     errors = {name: group for name, group in mistakes.items() if group[0].draft.code == DIFFERS}

@@ -10,6 +10,7 @@ from functools import cached_property
 from itertools import product
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from momlint.base.drives import is_within
 from momlint.base.phrasing import phrase, reason_of
 from momlint.findings import Draft, Place, Problem, RelatedDraft, Severity
 from momlint.findings.catalogue import rule_name
@@ -183,6 +184,16 @@ class Sides:
         """Return whether the files also start the brokers, as a Compose project does."""
         deployment = self._opened.deployment
         return deployment is not None and bool(deployment.packages)
+
+    @property
+    def written_folder(self) -> str | None:
+        """Return the folder of the files, if ``render`` has written them."""
+        return self._opened.deployment.written_folder if self._opened.deployment else None
+
+    def is_written(self, location: Location) -> bool:
+        """Return whether a value is in a Kustomize base that ``render`` has written, and not in an owner's overlay."""
+        file, _ = real_location(self._opened, *location)
+        return self.written_folder is not None and is_within(file, posixpath.join(self.written_folder, "base"))
 
     @cached_property
     def standalone_scripts(self) -> list[str]:

@@ -7,7 +7,7 @@ entries of its user.
 from __future__ import annotations
 
 import operator
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Final, Literal, NamedTuple, Protocol, TypeAlias
 
 from momlint.model.facts.clients import Direction
@@ -167,11 +167,14 @@ class ClientRights(NamedTuple):
     has_unread_logins: bool = False
     #: Returns the line that was probably meant to grant a filter to one of some logins, if there is one.
     meant_grant: Callable[[Collection[str], str], Location | None] | None = None
+    #: Returns only the grants that may match a filter, by login, or None if it has no index for that filter.
+    matching_grants: Callable[[Direction, str], Mapping[str, Sequence[Grant]] | None] | None = None
 
     def allows_some(self, direction: Direction, filter_: str) -> bool:
         """Return whether some login may use some topic of a filter."""
-        for name in self.logins:
-            grants = tuple(self.grants(name, direction))
+        matching = self.matching_grants(direction, filter_) if self.matching_grants else None
+        for name in self.logins if matching is None else filter(self.logins.__contains__, matching):
+            grants = tuple(self.grants(name, direction) if matching is None else matching[name])
             need = RequiredRight(tuple({grant.action for grant in grants}), filter_, "", "")
             if not Login(self.at, "", (need,), grants, self.syntax.covers, self.syntax.intersection).missing:
                 return True

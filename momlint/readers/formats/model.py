@@ -123,6 +123,8 @@ class Service(Placement):
     size_setting: tuple[str, Span] | None = None
     #: The location of a value with which an operator or a chart switches off links that are otherwise configured.
     link_switch: tuple[str, Span] | None = None
+    #: The zones to which an operator pins the workers of a mirror, and the location of that choice.
+    worker_zones: tuple[tuple[str, ...], tuple[str, Span]] | None = None
     #: The location of ``ports`` in each Kubernetes Service that selects it.
     port_lists: tuple[tuple[str, Span], ...] = ()
     #: The kind and name of the Kubernetes object that starts it, also if that is a custom resource.

@@ -330,7 +330,8 @@ def write_strimzi(acls, authorization=None, config=None):
 
     login = {"type": "scram-sha-512"}
     listener = {"name": "plain", "port": 9092, "type": "internal", "tls": False, "authentication": login}
-    target = {"bootstrapServers": "vault-kafka-bootstrap:9092", "authentication": login | {"username": "copier"}}
+    credentials = {"username": "copier", "passwordSecret": {"secretName": "copier", "password": "password"}}
+    target = {"bootstrapServers": "vault-kafka-bootstrap:9092", "authentication": login | credentials}
     clusters = [{"alias": "live", "bootstrapServers": "live.example.net:9092"}, {"alias": "vault", **target}]
     clusters[1]["config"] = config or {}
     mirror = {"sourceCluster": "live", "targetCluster": "vault", "sourceConnector": {}, "topicsPattern": "trips.*,cabs"}

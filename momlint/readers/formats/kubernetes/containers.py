@@ -152,6 +152,7 @@ def _container(cluster: KubernetesCluster, pod: Pod, definition: Table) -> Start
     service = Service(pod.name, container, files, volumes=volumes.writable, replica_of=pod.replica_of)
     service.size_setting = pod.size_setting and pod.size_setting.location
     service.link_switch = pod.link_switch and pod.link_switch.location
+    service.worker_zones = pod.worker_zones
     service.injected = sorted(environment.injected)
     service.has_service_links = pod.spec.string("enableServiceLinks") != "false"
     if definition is pod.container and not pod.product:

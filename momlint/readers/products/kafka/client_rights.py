@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Sequence
 from functools import cache, partial
+from itertools import islice
 from typing import Final
 
 from momlint.base.compound_names import misspells
@@ -21,11 +22,21 @@ from momlint.model.network.rights import ClientRights, Grant
 from momlint.readers.products.kafka.access.users import KafkaPrincipals
 from momlint.readers.products.kafka.membership import is_server
 from momlint.readers.products.kafka.mirrors.flows import acl_overlap, glob_covers, glob_of
-from momlint.readers.products.kafka.model.acls import READ, WILDCARD, WRITE, common_name, grants_of
+from momlint.readers.products.kafka.model.acls import (
+    ILLEGAL_IN_TOPICS,
+    READ,
+    WILDCARD,
+    WRITE,
+    Acl,
+    common_name,
+    grants_of,
+)
 from momlint.readers.products.kafka.model.declared import USERS
 from momlint.readers.products.kafka.model.servers import KafkaServer, setting_at
 
 _USER_ELSEWHERE: Final = "a `KafkaUser` outside these files has that right"
+#: The search for a misspelt grant compares this many ACLs.
+_MAX_COMPARED: Final = 200
 
 
 class _Globs:
@@ -66,6 +77,7 @@ def client_rights(network: Network) -> Callable[[Broker, str], ClientRights | No
             return None
         of_servers = {server.certificate.common_name for server in servers if server.certificate}
         logins = dict.fromkeys([*sorted(authoriser.super_users), *users.by_principal, WILDCARD])
+        acls = _TopicAcls(users)
         at = setting_at(first, servers[0].get("authorizer.class.name"))
         return ClientRights(
             at,
@@ -76,8 +88,9 @@ def client_rights(network: Network) -> Callable[[Broker, str], ClientRights | No
             file=first.file_of(at),
             without_groups={login for login in logins if not _may_join_a_group(users, login)},
             doubt=_USER_ELSEWHERE if has_operator else "",
-            has_unread_logins=has_operator and not (is_read and _has_all_users(users, servers)),
-            meant_grant=partial(_meant_grant, users) if has_operator else None,
+            has_unread_logins=has_operator and not (is_read and has_all_users(users, servers)),
+            meant_grant=acls.meant_grant if has_operator else None,
+            matching_grants=acls.matching_grants,
         )
 
     return lambda broker, key: rights(network.peers.name(broker.id, key))
@@ -92,23 +105,41 @@ def _logins_of(sessions: Iterable[ClientSession], users: KafkaPrincipals) -> set
     return logins
 
 
-def _has_all_users(users: KafkaPrincipals, servers: Sequence[KafkaServer]) -> bool:
+def has_all_users(users: KafkaPrincipals, servers: Sequence[KafkaServer]) -> bool:
     """Return whether each ``KafkaUser`` of the repository that may belong to a cluster was read."""
     possible = (name for server in servers for kind, name in server.possible if kind == USERS)
     are_exact = not users.uncertain and all(user.is_exact for user in users.by_principal.values())
     return are_exact and all(users.named(name) is not None for name in possible)
 
 
-def _meant_grant(users: KafkaPrincipals, logins: Collection[str], filter_: str) -> Location | None:
-    """Return an ACL that names or misspells the topics of a filter, or else the only user. A denial comes first."""
-    own = [user for principal, user in users.by_principal.items() if principal in logins]
-    acls = [acl for user in own for acl in user.acls if acl.kind == "topic" and acl.glob]
-    matching = [acl for acl in acls if _Globs.intersection(acl.glob or "", filter_)]
-    matching.sort(key=lambda acl: acl.allows)
-    misspelt = (acl for acl in acls if misspells(acl.name or "", filter_))
-    if meant := next(iter(matching), None) or next(misspelt, None):
-        return meant.location
-    return own[0].location if len(own) == 1 else None
+class _TopicAcls:
+    """Finds the users' ACLs for a topic. For a name, the time does not depend on the number of other ACLs."""
+
+    def __init__(self, users: KafkaPrincipals) -> None:
+        self._users = users
+        self._owners = {id(acl): user.principal for user, acl in users.all_acls() if user}
+
+    def matching_grants(self, direction: Direction, filter_: str) -> dict[str, tuple[Grant, ...]] | None:
+        """Return `ClientRights.matching_grants`."""
+        if ILLEGAL_IN_TOPICS.search(filter_) or self._users.shared or self._users.authoriser.super_users:
+            return None
+        by_login: dict[str, list[Acl]] = defaultdict(list)
+        for acl in self._users.whole_index.matching("topic", filter_):
+            by_login[self._owners[id(acl)]].append(acl)
+        operation = WRITE if direction == "writes" else READ
+        return {login: grants_of(acls, "topic", operation) for login, acls in by_login.items()}
+
+    def meant_grant(self, logins: Collection[str], filter_: str) -> Location | None:
+        """Return an ACL that names or misspells the topics of a filter, or else the only user. Prefer a denial."""
+        users = self._users
+        own = [users.by_principal[login] for login in islice(logins, _MAX_COMPARED) if login in users.by_principal]
+        compared = [*islice((acl for user in own for acl in user.acls if acl.kind == "topic"), _MAX_COMPARED)]
+        indexed = (acl for acl in users.whole_index.matching("topic", filter_) if self._owners.get(id(acl)) in logins)
+        matching = [acl for acl in (*indexed, *compared) if acl.glob and _Globs.intersection(acl.glob, filter_)]
+        misspelt = (acl for acl in compared if misspells(acl.name or "", filter_))
+        if meant := min(matching, key=lambda acl: acl.allows, default=None) or next(misspelt, None):
+            return meant.location
+        return own[0].location if len(own) == 1 else None
 
 
 def _grants(users: KafkaPrincipals, login: str, direction: Direction) -> tuple[Grant, ...]:

@@ -24,7 +24,7 @@ from tests.readers.products.kafka.strimzi_sites import (
     topic,
     user,
 )
-from tests.support.repositories import check, codes, verdict, write
+from tests.support.repositories import check, codes, run, verdict, write
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("repository")]
 REQUIREMENT = "momlint: 1\ndeployment: .\ntopics:\n  orders: {publishers: [east], subscribers: [east]}\n"
@@ -55,7 +55,19 @@ def application(*acls):
 NO_ALTER = target_user(acl("east.orders", "Write", "Create"))
 UNDECLARED_COPY = {"west/topics.yaml": topic("audit", "west")}
 THREE_PARTITIONS = {"east/topics.yaml": topic("orders", "east", 3)}
+ACROSS_ZONES = {
+    "topology.yaml": DESIGN.replace("subscribers: [east]", "subscribers: [west], arrives_as: east.orders")
+    + "failures: {tolerate: {zones: 1}}\n"
+}
+
+
+def workers_in(zones):
+    template = pool("any", "west", zones).partition("  template:")[2]
+    return {"west/mirror.yaml": f"{WEST['west/mirror.yaml']}  template:{template}"}
+
+
 MISTAKES = {
+    "workers in one zone": (ACROSS_ZONES | workers_in("west-a"), "MOM855 error", "west-a"),
     "no user may write": (READ_ONLY, "MOM803 error", "orders"),
     "no user may write, without a design": (READ_ONLY | {"topology.yaml": REQUIREMENT}, "MOM803 warning", "orders"),
     "writing is denied": (application(*APPLICATION, acl("*", "Write", type="deny")), "MOM803 error", "deny"),
@@ -64,6 +76,11 @@ MISTAKES = {
         {"east/users.yaml": FILES["east/users.yaml"].replace("  authentication: {type: tls}\n", "", 1)},
         "MOM808 warning",
         "shop",
+    ),
+    "login without a certificate": (
+        edited("west/mirror.yaml", ", certificateAndKey: {secretName: pull-target, certificate: crt, key: key}", ""),
+        "MOM813 error",
+        "authentication",
     ),
     "mirror without Alter": (NO_ALTER, "MOM830 warning", "east.orders"),
     "Alter is denied": (
@@ -105,6 +122,8 @@ def test_a_mistake_gives_one_finding_at_its_line(edits, code, line):
 INTERNAL = edited("west/mirror.yaml", OUTER, "east-kafka-bootstrap:9093")
 RIGHT = {
     "unedited": {},
+    "workers in two zones": ACROSS_ZONES | workers_in("west-a, west-b"),
+    "workers in one zone that may not fail": workers_in("west-a"),
     "super user": READ_ONLY | edited("east/cluster.yaml", "type: simple", "type: simple, superUsers: [CN=root]"),
     "prefix grant": application(acl("ord", "All", pattern="prefix")),
     "mirror creates the copy": UNDECLARED_COPY | target_user(acl("east.orders", "Write", "Alter", "Create")),
@@ -147,6 +166,26 @@ def test_a_mirror_between_sites_needs_copied_secrets_and_no_shared_kubernetes_cl
     assumed = checked({}).proof.assumed
     assert "copied-secrets" in assumed
     assert "one-kubernetes-cluster" not in assumed
+
+
+NO_NAME = (
+    "patches:\n  - {target: {kind: Kafka}, patch: '[{op: remove, path: /spec/kafka/listeners/1/configuration}]'}\n"
+)
+WRITTEN = {
+    "no name in the certificate": ("overlays/east/kustomization.yaml", "patches:\n", NO_NAME),
+    "no user for the mirror": ("base/east/east.yaml", "name: link-east-to-west-at-east", "name: other"),
+    "no application may write": ("base/east/east.yaml", "[Read, Write, Create, Describe, ", "[Read, "),
+}
+
+
+@pytest.mark.parametrize(("file", "old", "new"), WRITTEN.values(), ids=WRITTEN)
+def test_a_written_folder_has_all_users_and_listeners(file, old, new):
+    write({"topology.yaml": DESIGN.replace("deployment: .\ndesign: true\n", "")})
+    assert run("render", "topology.yaml", "--to", "strimzi", "-o", "deploy")[0] == 0
+    path = Path("deploy", file)
+    assert old in path.read_text()
+    path.write_text(path.read_text().replace(old, new))
+    assert [code.split()[1] for code in codes(check())] == ["error"]
 
 
 # -- The operator's release --------------------------------------------------------------------------------------------

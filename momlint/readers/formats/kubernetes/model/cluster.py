@@ -16,7 +16,7 @@ from typing import Final, NamedTuple
 from momlint.base.access import Access
 from momlint.base.hosts import MULTI_CLUSTER
 from momlint.base.phrasing import phrase
-from momlint.findings import Problem
+from momlint.findings import Problem, Span
 from momlint.model.facts.stores import DomainKind, PlacementAspect, PlacementNote
 from momlint.readers.formats.containers import ApiRequest
 from momlint.readers.formats.filesystem import FixedValues, Volume
@@ -157,6 +157,8 @@ class Pod:
     size_setting: Scalar | None = None
     #: See `Service.link_switch`.
     link_switch: Scalar | None = None
+    #: See `Service.worker_zones`.
+    worker_zones: tuple[tuple[str, ...], tuple[str, Span]] | None = None
     #: The names of the StatefulSet pods that it stands for. They are stable host names.
     replica_names: Sequence[str] = ()
     #: These two become the fields of `momlint.readers.formats.model.Service`.

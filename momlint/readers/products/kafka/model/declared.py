@@ -62,6 +62,8 @@ class DeclaredListener(NamedTuple):
     authentication_at: Scalar | None = None
     #: Whether it advertises names that resolve only in its Kubernetes cluster.
     is_internal: bool = False
+    #: The host names and addresses that it states.
+    outer_names: frozenset[str] = frozenset()
 
 
 class EntityOperators(NamedTuple):

@@ -235,6 +235,8 @@ class KafkaServer(Settings):
     logins: Mapping[int, str | None] = field(default_factory=dict)
     #: The ports of the listeners that advertise names which resolve only in their Kubernetes cluster.
     internal_ports: frozenset[int] = frozenset()
+    #: The host names and addresses that each declared listener states, by its port.
+    outer_names: Mapping[int, frozenset[str]] = field(default_factory=dict)
     #: The ports on which the certificate of a client is its login.
     certificate_ports: frozenset[int] = frozenset()
     #: The name in its own certificate, if all its listeners have one key store.

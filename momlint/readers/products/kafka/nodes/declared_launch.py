@@ -76,6 +76,7 @@ def launch_declared(broker: BrokerBuilder, cluster: DeclaredCluster, requests: S
         requests=requests,
         authoriser=cluster.authoriser,
         logins=logins,
+        outer_names={listener.port: listener.outer_names for listener in cluster.listeners},
         internal_ports=frozenset(listener.port for listener in cluster.listeners if listener.is_internal),
         has_user_resources=cluster.has_user_resources,
         secret_prefix=cluster.secret_prefix,

@@ -16,7 +16,7 @@ from typing import Final
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem, Related
 from momlint.readers.checks.certainty import graded
-from momlint.readers.formats.kubernetes.admission.refusals import is_final
+from momlint.readers.formats.kubernetes.admission.refusals import Refusal, is_final, lacks, missing
 from momlint.readers.formats.kubernetes.model.cluster import KubernetesCluster
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, unknown
 from momlint.readers.products.kafka.mirrors.connect import WORKER
@@ -30,6 +30,11 @@ _MECHANISMS: Final = {
     "scram-sha-256": "SCRAM-SHA-256",
     "scram-sha-512": "SCRAM-SHA-512",
     "oauth": "OAUTHBEARER",
+}
+#: The fields that each type needs, although the schema has them as optional.
+_LOGIN_FIELDS: Final = {
+    "tls": ("certificateAndKey",),
+    **dict.fromkeys(("plain", "scram-sha-256", "scram-sha-512"), ("username", "passwordSecret")),
 }
 _LOGIN_MODULE: Final = "org.apache.kafka.common.security.plain.PlainLoginModule"
 #: The field, the setting and the end of the default name of a worker's group and storage topics.
@@ -104,6 +109,18 @@ def _password(cluster: KubernetesCluster, owner: KubernetesObject, reference: Ta
     password = cluster.value("Secret", name, owner.namespace, key)
     is_plain = password is not None and password.value.isprintable() and {*"\"'\\"}.isdisjoint(password.value)
     return password.value if password is not None and is_plain else "${password}"
+
+
+def login_refusals(spec: Table) -> Iterator[Refusal]:
+    """Yield the fields that the ``authentication`` of each client in a resource needs and lacks."""
+    sources = (table_at(mirror, "source") for mirror in tables_at(spec, "mirrors"))
+    used = {text_at(mirror, f"{end}Cluster") for mirror in tables_at(spec, "mirrors") for end in ("source", "target")}
+    clusters = (client for client in tables_at(spec, "clusters") if text_at(client, "alias") in used)
+    for client in (table_at(spec, "target"), *sources, *clusters):
+        authentication = table_at(client, "authentication")
+        for field in _LOGIN_FIELDS.get(text_at(authentication, "type"), ()):
+            if lacks(authentication, field):
+                yield missing(authentication.at["type"], f"authentication.{field}")
 
 
 def certificate_problems(cluster: KubernetesCluster, owner: KubernetesObject, client: Table) -> Iterator[Problem]:

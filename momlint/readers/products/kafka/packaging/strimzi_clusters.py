@@ -243,6 +243,7 @@ def _listeners(spec: Table) -> Iterator[DeclaredListener]:
                 _login(listener),
                 authentication_at=login_at,
                 is_internal=_is_internal(listener),
+                outer_names=frozenset(addresses_in(listener)),
             )
     fixed = table_at(spec, "listeners")
     for key, fixed_port in _FIXED_PORTS.items():

@@ -9,12 +9,15 @@ from __future__ import annotations
 import contextlib
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
+from itertools import chain
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Severity
 from momlint.readers.formats.containers import ApiRequest
+from momlint.readers.formats.kubernetes.admission.refusals import is_final, is_placeholder
 from momlint.readers.formats.kubernetes.model.cluster import KubernetesCluster, Pod
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, tables
+from momlint.readers.formats.kubernetes.placement.affinity import pinned_zones
 from momlint.readers.products.catalogues.resources import resource_problems
 from momlint.readers.products.kafka.mirrors.connect import CLUSTER_LIMIT, WORKER_LIMIT
 from momlint.readers.products.kafka.mirrors.flows import NAMESPACE, canonical_address
@@ -23,6 +26,7 @@ from momlint.readers.products.kafka.packaging.strimzi_clients import (
     DEFAULT_GROUPS,
     certificate_problems,
     client_settings,
+    login_refusals,
     message_limit,
     worker_settings,
 )
@@ -62,7 +66,8 @@ def read(cluster: KubernetesCluster) -> None:
                 cluster.pods.append(_legacy(resource, cluster))
     for pod in cluster.pods:
         if pod.owner.kind in ("KafkaMirrorMaker2", "KafkaConnector", "KafkaMirrorMaker"):
-            refusals = version_refusals(cluster, pod.owner, table_at(pod.owner.body, "spec"))
+            spec = table_at(pod.owner.body, "spec")
+            refusals = chain(version_refusals(cluster, pod.owner, spec), login_refusals(spec))
             pod.problems += resource_problems(CATALOGUE, GROUP, pod.owner, cluster, refusals)
 
 
@@ -94,6 +99,10 @@ def _worker(resource: KubernetesObject, spec: Table) -> Pod:
     pod.container.put(
         resource.name.with_value("env"), [variable for holder in holders for variable in tables(holder, "env")]
     )
+    with contextlib.suppress(Invalid):  # A template fills in the placement, which does not change the links.
+        zones = pinned_zones(table_at(spec, "template", "pod"))
+        if zones and is_final(resource) and not is_placeholder(zones.value):
+            pod.worker_zones = tuple(zones.value.split(", ")), zones.location
     pod.environment[NAMESPACE] = resource.name.with_value(resource.namespace)
     return pod
 
