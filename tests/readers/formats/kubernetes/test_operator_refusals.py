@@ -98,7 +98,7 @@ def test_the_operator_refuses_a_factor_that_kafka_would_start_with(key):
 NO_SIZE = kafka() + pool(storage={"type": "persistent-claim"})
 ACCEPTED = {
     "placeholders": {"all.yaml": BUS + topic("t", partitions="${N}", replicas="REPLICAS")},
-    "newer field": {"all.yaml": (BUS + topic("t", colour="blue")).replace("v1beta2", "v1")},
+    "newer field": {"all.yaml": (kafka(version="4.1.0") + pool() + topic("t", colour="blue")).replace("v1beta2", "v1")},
     "newer API": {"all.yaml": topic("t", partitions="auto").replace("v1beta2", "v2")},
     "exponent": {"all.yaml": BUS + topic("t", config={"retention.ms": "N"}).replace(": N", ": 6.048e+08")},
     "allowed setting": {"all.yaml": kafka(config={"ssl.protocol": "TLSv1.3"}) + pool()},

@@ -20,6 +20,7 @@ from momlint.model.network.model import Listener, Node
 from momlint.readers.checks.certainty import graded
 from momlint.readers.formats.containers import ApiRequest
 from momlint.readers.products.builder import BrokerBuilder
+from momlint.readers.products.kafka.model.acls import is_unknown
 from momlint.readers.products.kafka.model.declared import DeclaredCluster, DeclaredListener, EntityOperators
 from momlint.readers.products.kafka.model.servers import (
     DEFAULTS,
@@ -144,7 +145,9 @@ def _unusable_logins(cluster: DeclaredCluster, users: Sequence[ApiRequest]) -> I
             yield replace(problem, related=tuple(map(_login_of, unusable[:_MAX_RELATED])))
     if "tls" in offered and offered <= {"", "tls"}:
         # The operator gives such a user the ACLs of its plain name, and a certificate's principal starts with `CN=`.
-        for user in (user for user, login in zip(users, logins, strict=True) if not login and _has_acls(user)):
+        for user, login in zip(users, logins, strict=True):
+            if login or not _has_acls(user) or is_unknown(user.at.value):
+                continue
             message = phrase("user-without-login", name=user.at.value, cluster=cluster.name.value)
             advice = "add `authentication: {type: tls}`, or `tls-external` for a certificate of your own"
             yield graded(Problem("MOM808", user.at.span, message, advice, file=user.at.source.file), doubt)
