@@ -72,14 +72,17 @@ def test_the_hook_gives_each_folder_its_own_settings(team, code, other, has_own_
 @pytest.mark.sample(1)
 def test_the_gitlab_recipe_reports_the_changed_line(variable):
     section = (CHECKOUT / "docs/guides/run-in-ci.md").read_text().partition("## GitLab")[2]
-    job = yaml.safe_load(re.search(r"(?s)```yaml\n(.*?)```", section)[1])["momlint"]
+    pipeline = re.search(r"(?s)```yaml\n(.*?)```", section)[1]
+    job = yaml.safe_load(pipeline)["momlint"]
     assert {"if": '$CI_PIPELINE_SOURCE == "merge_request_event"'} in job["rules"]
     commit_a_duplicate_and_a_comment()
+    Path(".gitlab-ci.yml").write_text(pipeline)
     path = os.pathsep.join((os.path.dirname(sys.executable), os.environ["PATH"]))
     environment = os.environ | {"PATH": path, "CI_COMMIT_BEFORE_SHA": "0" * 40, variable: "HEAD~2"}
     script = "\n".join(job["script"][1:])
     ran = subprocess.run(["sh", "-ec", script], env=environment, capture_output=True, text=True, check=False)
     assert (ran.returncode, "--> topology.yaml:8" in ran.stdout) == (1, True)
+    assert ".gitlab-ci.yml" not in ran.stdout
     entries = json.loads(Path(job["artifacts"]["reports"]["codequality"]).read_text())
     assert [entry["location"]["positions"]["begin"]["line"] for entry in entries if entry["severity"] == "major"] == [8]
 

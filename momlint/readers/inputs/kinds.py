@@ -35,6 +35,7 @@ _IS_REQUIREMENTS_FILE = "momlint.readers.inputs.unmarked_topologies:is_requireme
 _REQUIREMENT_KEYS: Final = (b"publishers", b"deployment", b"topics")
 _IS_NETWORK_FILE = "momlint.readers.inputs.unmarked_topologies:is_network_file"
 _IS_FOREIGN = "momlint.readers.inputs.unmarked_topologies:is_foreign"
+_IS_NAMED_AFTER_MOMLINT = "momlint.readers.inputs.unmarked_topologies:is_named_after_momlint"
 _NETWORK_KEYS: Final = (b"publishers", b"brokers", b"links", b"topics")
 _FORMAT_SUFFIXES: Final = tuple({suffix for format_ in FORMATS.values() for suffix in format_.suffixes} - {""})
 _TOPOLOGY_NAMES = ("topology.yaml", "topology.yml")
@@ -43,6 +44,7 @@ TOPOLOGY_SUFFIXES = (".mom.yaml", ".mom.yml")
 _FIRST = re.compile(rb"^([ ]*)(?!---(?:\s|$)|%|#)[^\s#]", re.MULTILINE)
 _SARIF = re.compile(rb'\s*\{\s*"\$schema": *"[^"]*sarif')
 _KEY = rb"(?:momlint|'momlint'|\"momlint\")[ \t]*:(?:\s|$)"
+_VERSION = re.compile(rb"(?m)^" + _KEY + rb"[ \t]*\d+[ \t\r]*(?:#|$)")
 
 
 def may_be_input(path: str) -> bool:
@@ -118,9 +120,12 @@ def _is_unmarked_topology(path: str, data: bytes) -> bool:
 
 
 def _is_topology(path: str, data: bytes) -> bool:
-    """Return whether a file has the top-level key ``momlint``, or a topology's name and no other tool's content."""
-    if path.lower().endswith(TOPOLOGY_SUFFIXES) or (b"momlint" in data and _has_key(data)):
+    """Return whether a file has the top-level key ``momlint`` or a topology's name, and no other tool's content."""
+    if path.lower().endswith(TOPOLOGY_SUFFIXES):
         return True
+    if b"momlint" in data and _has_key(data):
+        # The usual first line decides without a parser.
+        return bool(has_topology_name(path) or _VERSION.search(data) or not load(_IS_NAMED_AFTER_MOMLINT)(path, data))
     return has_topology_name(path) and not load(_IS_FOREIGN)(data)
 
 

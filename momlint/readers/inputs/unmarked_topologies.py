@@ -1,4 +1,7 @@
-"""Recognises a topology file that lacks the ``momlint`` key. Other tools use its key names and file name too."""
+"""Recognises a topology file that lacks the line ``momlint: 1``.
+
+Other tools use its key names and its file name too, and their users may call a job or a service ``momlint``.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +13,7 @@ from momlint.base.recording import note_unrepeatable
 from momlint.base.spelling import closest
 from momlint.model.topology.model import TopologyFile
 from momlint.source.reader import read_any
-from momlint.source.yaml_nodes import MappingNode, Node, ScalarNode
+from momlint.source.yaml_nodes import MappingNode, Node, ScalarNode, SequenceNode
 
 #: A line that starts with an action of a Go or Jinja template.
 _ACTION: Final = re.compile(r"(?m)^[ \t]*\{[{%]")
@@ -18,6 +21,9 @@ _ACTION: Final = re.compile(r"(?m)^[ \t]*\{[{%]")
 _KEY: Final = re.compile(r"""(?m)^( *)(- +)?["']?([^\s#:"'{\[]+)["']?[ \t]*:(?:\s|$)""")
 #: The files of many tools have these sections, so they alone do not show a topology.
 _COMMON_SECTIONS: Final = frozenset(("name", "design", "groups", "links", "queues", "subscriptions", "topics"))
+#: Each of these sections shows a topology, whatever else the file has.
+_OWN_SECTIONS: Final = frozenset(("brokers", "failures", "specs", "subscriptions", "publications"))
+_SECTIONS: Final = frozenset(field.alias or name for name, field in TopologyFile.model_fields.items())
 _REQUIREMENT: Final = re.compile(r"\b(?:publishers|subscribers)\b")
 
 
@@ -39,10 +45,39 @@ def is_foreign(data: bytes) -> bool:
     keys = {name for spaces, item, name in entries if spaces == indentation and not item}
     if any(closest(key, ["momlint"]) for key in keys):
         return False
-    sections = keys.intersection(field.alias or name for name, field in TopologyFile.model_fields.items())
+    sections = keys & _SECTIONS
     if sections <= _COMMON_SECTIONS and not _REQUIREMENT.search(text):
         return True
     return len(sections) < len(keys - sections)
+
+
+def is_named_after_momlint(path: str, data: bytes) -> bool:
+    """Return whether the top-level key ``momlint`` names an entry of another tool, such as a CI job or Helm values.
+
+    A file that does not parse, or that shows any sign of a topology, counts as a topology and gets its error.
+    """
+    if _REQUIREMENT.search(data.decode(errors="replace")):
+        return False
+    roots = [document.root for document in read_any(data, path).documents if document.find(("momlint",)) is not None]
+    return bool(roots) and all(map(_has_foreign_entry, roots))
+
+
+def _has_foreign_entry(root: Node | None) -> bool:
+    entry = root.get("momlint") if isinstance(root, MappingNode) else None
+    if entry is None or isinstance(entry.value, ScalarNode):
+        return False
+    value = entry.value
+    # A list of mappings may be the rules of a label, and its keys then count like those of one mapping.
+    inner = {key for node in (value.items if isinstance(value, SequenceNode) else [value]) for key in _keys_of(node)}
+    outer = _keys_of(root) - {"momlint"}
+    if not _OWN_SECTIONS.isdisjoint(inner | outer):
+        return False
+    # The author of a topology may have written ``momlint: {version: 1}``, or indented the sections below the key.
+    return bool(inner - _SECTIONS - {"version"}) or len(outer & _SECTIONS) < len(outer - _SECTIONS)
+
+
+def _keys_of(node: Node | None) -> set[str]:
+    return {entry.key.text for entry in node.entries} if isinstance(node, MappingNode) else set()
 
 
 def is_requirements_file(path: str, data: bytes) -> bool:

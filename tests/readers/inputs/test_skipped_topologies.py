@@ -101,3 +101,50 @@ def test_a_linked_folder_gets_a_note_unless_its_target_is_searched(run, monkeypa
     Path("plants").symlink_to("../outside")
     assert "skipped `plants`; to check a linked folder, pass it as an argument" in run("check").err
     assert run("check", "plants").code == 1
+
+
+JOB = "momlint:\n  image: python:3.11\n  script: [momlint check .]\n"
+
+
+@pytest.mark.parametrize(
+    ("file", "text"),
+    [
+        (".gitlab-ci.yml", JOB),
+        (".gitlab-ci.yml", "include: [base.yml]\nmomlint: {extends: .lint}\n"),
+        ("ci/lint.yml", ".lint: &lint\n  script: [!reference [.setup, script]]\nmomlint: *lint\n"),
+        ("ci/component.yml", f"spec:\n  inputs: {{stage: }}\n---\n{JOB}"),
+        ("Taskfile.yml", "momlint:\n  cmds: [momlint check]\n"),
+        ("values.yaml", "deployment: {replicas: 1}\nmomlint:\n  enabled: true\n"),
+        ("values.yaml", "image: example/shop\nmomlint: {}\n"),
+        ("tools.yml", "momlint:\n  image: momlint\n  links: [cache]\n"),
+        (".github/labeler.yml", "momlint:\n  - changed-files: [topology.yaml]\n"),
+    ],
+)
+def test_an_entry_of_another_tool_may_be_called_momlint(run, file, text):
+    write("topology.yaml", shops())
+    write(file, text)
+    code, output, _ = run("check")
+    assert (code, file in output) == (0, False)
+
+
+@pytest.mark.parametrize(
+    ("file", "text", "argument"),
+    [
+        (".gitlab-ci.yml", JOB, ".gitlab-ci.yml"),
+        ("team/topology.yaml", JOB, "."),
+        ("team.mom.yaml", JOB, "."),
+        ("team.yaml", "momlint: {release: 1}\nbrokers: [a, b]\n", "."),
+        ("team.yaml", "momlint:\n  brokers: [a, b]\n  lniks: [[a, b]]\n", "."),
+        ("team.yaml", "momlint: {version: 1}\ndeployment: .\n", "."),
+        ("team.yaml", "momlint:\n  changes: {discard: [orders]}\n", "."),
+        ("team.yaml", "momlint: {release: 1}\ntopics: {orders: {publishers: [a]}}\n", "."),
+        ("team.yaml", "momlint: [1]\ndeployment: .\n", "."),
+        ("team.yaml", f"{JOB}---\nmomlint: one\n", "."),
+    ],
+)
+def test_a_design_with_a_wrong_version_still_gets_its_error(run, file, text, argument):
+    write("topology.yaml", shops())
+    write(file, text)
+    code, output, _ = run("check", "--format", "concise", argument)
+    assert code == 1
+    assert any(line.startswith(f"{file}:") and "MOM102" in line for line in output.splitlines())
