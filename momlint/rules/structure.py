@@ -11,6 +11,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from momlint.base.components import connected
@@ -57,7 +58,11 @@ def empty_promises(
 
         has_configuration = loaded.configuration is not None
         yield from find_empty_requirements(
-            topology, loaded.origins, BrokerLosses(topology).may_lose, has_configuration=has_configuration
+            topology,
+            loaded.origins,
+            BrokerLosses(topology).may_lose,
+            partial(_judges_a_topic, loaded, enabled),
+            has_configuration=has_configuration,
         )
     if topology.specs:
         from momlint.rules.premises import find_impossible_premises
@@ -67,6 +72,16 @@ def empty_promises(
         from momlint.rules.labels import find_misspelt_labels
 
         yield from find_misspelt_labels(loaded, policies, enabled)
+
+
+def _judges_a_topic(loaded: LoadedTopology, policies: Sequence[CustomRule]) -> bool:
+    """Return whether a ``topics-match`` rule selects a topic of a topology."""
+    topic_policies = [policy for policy in policies if not policy.is_about_routes]
+    if not topic_policies:
+        return False
+    from momlint.rules.topic_policies.check import selected_topics
+
+    return any(selected_topics(loaded, topic_policies))
 
 
 def find_isolated_broker(topology: Topology) -> Iterator[Draft]:

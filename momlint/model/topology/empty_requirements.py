@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Final
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Affected, Draft, Place
+from momlint.model.facts.designed_stores import CLUSTERING
 from momlint.model.facts.syntaxes import SYNTAXES
 from momlint.model.topology.membership import declared_members
 from momlint.model.topology.resolved import Topic, Topology
@@ -35,11 +36,16 @@ _TOLERATE_HELP: Final = "write the failures, such as `single-link`; if none need
 
 
 def find_empty_requirements(
-    topology: Topology, origins: Origins, may_lose: Callable[[int], bool], *, has_configuration: bool
+    topology: Topology,
+    origins: Origins,
+    may_lose: Callable[[int], bool],
+    has_policy: Callable[[], bool],
+    *,
+    has_configuration: bool,
 ) -> Iterator[Draft]:
     """Yield at most one finding for each written entry.
 
-    `may_lose` says whether a declared failure stops a broker.
+    `may_lose` says whether a declared failure stops a broker, and `has_policy` whether a custom rule judges a topic.
     With `has_configuration`, a route within one broker has something to check, such as its stores.
     """
     if topology.incomplete or "sites" in topology.section_places:
@@ -53,6 +59,7 @@ def find_empty_requirements(
     has_other_claims = has_other_claims or not all(_stays_at_home(topology, topic) for topic in topology.topics)
     clusters = declared_members(topology)
     has_other_claims = has_other_claims or any(clusters.keys() & topic.publishers for topic in topology.topics)
+    has_other_claims = has_other_claims or (not has_configuration and has_policy())
     for place, matches in entries.items():
         if any(topic.incomplete or topic.clients for topic in matches):
             continue
@@ -164,9 +171,12 @@ def _empty_delivery(
         return empty_requirement(place.key, name, phrase("paired-with-itself"), help_)
     if first.has_latency_budget and topology.brokers[first.publishers[0]].processing_ms:
         return None
-    why = phrase("stays-at-one-broker", broker=topology.brokers[first.publishers[0]].id)
+    broker = topology.brokers[first.publishers[0]].id
+    why = phrase("stays-at-one-broker", broker=broker)
     help_ = "add a publisher or a subscriber at another broker"
     if not has_other_claims:
+        if topology.product in CLUSTERING:
+            help_ += f"; or, if `{broker}` is a cluster, list its nodes with `cluster: {broker}` and state `replicas`"
         return empty_requirement(place.key, name, why, help_)
     return _at_key(place, budget, why, f"{help_}, or remove `{budget}`") if budget else None
 

@@ -367,3 +367,20 @@ def test_the_example_follows_its_rules_and_passes_its_own_tests() -> None:
     command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider"]
     tested = subprocess.run(command, cwd="copy", capture_output=True, text=True, timeout=HANG_SECONDS, check=False)
     assert tested.returncode == 0, tested.stdout
+
+
+def local_topic(keys: str) -> dict[str, str]:
+    """Return a design whose only topic stays at a cluster without nodes."""
+    head = "momlint: 1\nrouting: {product: kafka}\nbrokers: [east]\n"
+    return {"topology.yaml": f"{head}topics:\n  orders: {{publishers: [east], subscribers: [east], {keys}}}\n"}
+
+
+@pytest.mark.parametrize(("retention", "code"), [("30d", 0), ("60d", 1)])
+def test_a_topic_that_only_a_policy_judges_is_no_empty_requirement(retention: str, code: int) -> None:
+    checked = check(RETENTION, local_topic(f"config: {{retention.ms: {retention}}}"))
+    assert (checked.code, len(checked.of("ACME1")), checked.of("MOM205")) == (code, code, [])
+
+
+def test_a_policy_for_other_topics_leaves_the_requirement_empty() -> None:
+    (finding,) = check(OWNER, local_topic("owner: shop"), topics="{names: [rides]}").of("MOM205")
+    assert "list its nodes with `cluster: east` and state `replicas`" in finding["help"]
