@@ -24,7 +24,11 @@ _UNKNOWN_END = tuple(
 #: The conditions that the sessions of a link leave open.
 _BESIDES_SESSIONS = tuple(
     ConditionOutcome(condition, Standing.ASSUMED, "momlint does not prove this for the clusters of a mirror")
-    for condition in (Condition.START, Condition.PERMISSION, Condition.ACCEPT)
+    for condition in (Condition.START, Condition.ACCEPT)
+)
+_GRANTED = ConditionOutcome(Condition.PERMISSION, Standing.MET, "both clusters grant the rights that the link needs")
+_NOT_SHOWN_GRANTED = ConditionOutcome(
+    Condition.PERMISSION, Standing.ASSUMED, "the input does not show that both clusters grant what the link needs"
 )
 _INTERNAL = tuple(
     ConditionOutcome(condition, Standing.MET, "the link stays inside one broker")
@@ -96,7 +100,7 @@ class HopOutcomes:
         outcomes = [*self._outcomes.get((owner, None), ())]
         has_address = bool(route.local.addresses or route.remote.addresses)
         if link.owner.shares_nodes and (of_sessions := self._outcomes.get((owner, RouteVia(route.id, None)))):
-            outcomes += (*of_sessions, *_BESIDES_SESSIONS)
+            outcomes += (*of_sessions, *_BESIDES_SESSIONS, _GRANTED if route.is_permitted else _NOT_SHOWN_GRANTED)
         else:
             for node in (link.tail, link.head, *(link.alternatives if with_standbys else ())):
                 outcomes += self._of_node(node, has_address=has_address)

@@ -236,6 +236,8 @@ class Route(NamedTuple):
     syntax: Syntax | None = None
     #: The filters that certainly pass, if unevaluated access control or a condition may block the others.
     certain: tuple[Filter, ...] | None = None
+    #: Whether the access control at both ends of a mirror's flow is known, and grants all that the flow needs.
+    is_permitted: bool = False
     #: Whether the route publishes like a client, so that it can also lead back to the node that it starts at.
     republishes: bool = False
     #: Whether each node of a cluster, or each replica of a client, carries its own copy of a message.

@@ -1,5 +1,6 @@
 """Tests the resources of a first `render --to strimzi`, and the designs that it refuses."""
 
+import json
 import subprocess
 from pathlib import Path
 
@@ -197,3 +198,18 @@ def test_a_cluster_of_another_name_is_no_obstacle(run):
     Path("kafka.yaml").write_text(EXISTING.replace("main", "legacy"))
     written(run, ONE_CLUSTER)
     assert "already deploys" in render(run, folder="second").out
+
+
+@pytest.mark.slow
+def test_the_rights_of_a_written_mirror_are_checked_and_not_assumed(run):
+    def assumed(path):
+        verdict = json.loads(run("check", "--format", "json", "--no-cache", path).out)["verdict"]
+        return {assumption["condition"] for assumption in verdict["assumptions"]}
+
+    written(run, TWO_SITES)
+    conditions = assumed(".")
+    assert "start" in conditions
+    assert conditions.isdisjoint(("permission", "one-kubernetes-cluster"))
+    source = Path("deploy/base/east/east.yaml")
+    source.write_text(edited(source.read_text(), "authorization: {type: simple}", "authorization: {type: custom}"))
+    assert "permission" in assumed(".")

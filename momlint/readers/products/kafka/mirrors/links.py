@@ -108,6 +108,8 @@ def apply_acls(linker: Linker, mirrors: Sequence[Broker], clusters: Sequence[Seq
         builder, client = linker.by_id[mirror.id], as_client(mirror)
         administrators: dict[str | None, tuple[Login, SessionGrants]] = {}
         logins: dict[str | None, list[tuple[Login, Direction]]] = defaultdict(list)
+        #: The routes with a session whose ACLs are unknown. None stands for the sessions that all routes need.
+        unjudged: set[str | None] = set()
         for own in link_sessions(mirror):
             if found := _login(client, own, linker.peers, lambda server: accounts_of(cluster_of[server.id])):
                 logins[own.route].append((found[0], own.direction))
@@ -115,7 +117,14 @@ def apply_acls(linker: Linker, mirrors: Sequence[Broker], clusters: Sequence[Seq
                     builder.assumed.add("certificate-names")
                 if own.administers:
                     administrators[own.route] = found
-        permitted = [_permitted(builder, route, logins[route.id]) for route in builder.routes]
+            else:
+                unjudged.add(own.route)
+        if not all(login.is_granted for login, _ in logins[None]):
+            unjudged.add(None)
+        permitted = [
+            _permitted(builder, route, logins[route.id], has_all_logins=unjudged.isdisjoint((route.id, None)))
+            for route in builder.routes
+        ]
         builder.routes[:] = filter(None, permitted)
         for route in builder.routes:
             source, target = (names[NodeId(mirror.id, end.key)] for end in (route.local, route.remote))
@@ -467,11 +476,15 @@ def _login(
     return None
 
 
-def _permitted(broker: BrokerBuilder, route: Route, logins: Sequence[tuple[Login, Direction]]) -> Route | None:
+def _permitted(
+    broker: BrokerBuilder, route: Route, logins: Sequence[tuple[Login, Direction]], *, has_all_logins: bool
+) -> Route | None:
     """Record the logins of a route, and return it under their ACLs. Return None if it certainly carries nothing."""
     filters, is_refused, may_block = route.filters, False, False
     # Heartbeats are no reason to run a flow, so they may lack their rights.
     listed = [entry for entry in route.filters if not entry.denied and not entry.is_built_in]
+    has_both_ends = {"reads", "writes"} <= {direction for _, direction in logins}
+    is_permitted = has_all_logins and has_both_ends and all(entry.denied or not entry.is_built_in for entry in filters)
     for stated, direction in logins:
         login = stated
         if direction:
@@ -484,6 +497,7 @@ def _permitted(broker: BrokerBuilder, route: Route, logins: Sequence[tuple[Login
                 filters = tuple(_denied(entry) if needs.get(entry) in missing else entry for entry in filters)
         if login.needs:
             broker.logins.append(login)
+        is_permitted &= login.is_granted and not login.doubt
         is_refused |= bool(login.missing) and login.is_fatal and not login.doubt
         # A partial right may block some of a filter's topics.
         if (login.missing and login.doubt) or any(login.extent(need) == "some" for need in login.needs):
@@ -492,7 +506,7 @@ def _permitted(broker: BrokerBuilder, route: Route, logins: Sequence[tuple[Login
             may_block = True
     if is_refused or all(entry.denied for entry in filters):
         return None
-    route = route._replace(filters=filters)
+    route = route._replace(filters=filters, is_permitted=is_permitted)
     return route.may_block() if may_block else route
 
 
