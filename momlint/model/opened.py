@@ -60,9 +60,9 @@ class Opened:
 
     @property
     def deployment_count(self) -> int:
-        """Count the deployments in the input. Each document of a topology file is one."""
+        """Count the input's deployments. Each document of a topology file is one, unless it only accepts a loss."""
         if self.deployment is None:
-            return max(len(self.topologies), 1)
+            return sum(not loaded.only_accepts_losses for loaded in self.topologies) if self.topologies else 1
         return 0 if self.deployment.is_remainder else 1
 
     @property

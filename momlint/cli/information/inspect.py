@@ -58,7 +58,9 @@ def inspect(arguments: Arguments) -> int:
     run = Run(arguments, note_printer(arguments))
     opened = open_units(run, lambda: read_stdin(run.options.max_bytes), remainders=True)
     census = in_order(entry for unit in opened for entry in census_of(unit))
-    deployments = [deployment for unit in opened for deployment in _deployments(unit)]
+    # A file that only accepts a loss is listed only if there is nothing else.
+    described_units = [unit for unit in opened if unit.deployment_count] or opened
+    deployments = [deployment for unit in described_units for deployment in _deployments(unit)]
     for failure in run.inputs.failures:
         complain(f"momlint: error: {failure}")
         file, _, failure_reason = failure.partition(": ")

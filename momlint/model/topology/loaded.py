@@ -22,7 +22,7 @@ from momlint.model.topology.configuration import DesignedNetwork, LoweredConfigu
 from momlint.model.topology.resolved import Broker, Topology
 from momlint.model.topology.rows import USED_BY_ENTRY
 from momlint.model.topology.short_forms.origins import Origins
-from momlint.model.topology.validation.validate import ValidatedDocument
+from momlint.model.topology.validation.validate import ValidatedDocument, only_accepts_losses
 from momlint.source import Document, ScalarNode, Source, inside
 
 if TYPE_CHECKING:
@@ -69,6 +69,11 @@ class LoadedTopology:
     def content(self) -> ContentNetwork | None:
         """Return the paths if the links select messages by their content. `topology` then has no filters."""
         return self.configuration.content if self.configuration else None
+
+    @property
+    def only_accepts_losses(self) -> bool:
+        """Return whether the document has only the section ``changes``."""
+        return only_accepts_losses(self.checked)
 
     @property
     def has_tables(self) -> bool:

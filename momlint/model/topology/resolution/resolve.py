@@ -49,7 +49,7 @@ from momlint.model.topology.resolution.unknown_names import UnknownNames
 from momlint.model.topology.resolution.unused_keys import reject_bridged_fields, reject_routed_fields, report_idle_keys
 from momlint.model.topology.resolved import Guard, Topic, Topology
 from momlint.model.topology.short_forms.origins import Origins
-from momlint.model.topology.validation.validate import WITHOUT_BROKERS, ValidatedDocument
+from momlint.model.topology.validation.validate import WITHOUT_BROKERS, ValidatedDocument, only_accepts_losses
 from momlint.source.node_names import NO_NAMES, NodeNames
 
 if TYPE_CHECKING:
@@ -119,8 +119,7 @@ class Resolver:
         brokers.mark_hosts(hosts or {})
         if not brokers.declared and not any(section in context.section_places for section in WITHOUT_BROKERS):
             # A file that only accepts a loss needs no brokers, because the change may remove the last one.
-            keys = {key.partition(".")[0] for checked in context.documents for key in checked.order}
-            if "brokers" not in context.lost and keys - {"momlint"} != {"changes"}:
+            if "brokers" not in context.lost and not only_accepts_losses(context.documents):
                 brokers.report_none_declared()
             return None
         links = Links(context, brokers, link_facts or LinkFacts())

@@ -146,6 +146,11 @@ class ValidatedDocument:
         return path not in self.kept or path in self.expanded
 
 
+def only_accepts_losses(documents: Iterable[ValidatedDocument]) -> bool:
+    """Return whether ``changes`` is the only section of a topology file, which then describes no brokers."""
+    return {key.partition(".")[0] for checked in documents for key in checked.order} - {"momlint"} == {"changes"}
+
+
 def check_document(root: Node, document: int, *, included: bool) -> ValidatedDocument:
     """Validate one document. An `included` document may omit the format version."""
     checked = ValidatedDocument()

@@ -280,3 +280,14 @@ topics:
     assert [(found.code, found.span.start.line) for found in report.findings if found.severity == "error"] == [
         ("MOM842", 6)
     ]
+
+
+@pytest.mark.parametrize("file", ["topology.yaml", "changes.mom.yaml"])
+def test_a_file_that_only_accepts_losses_is_no_deployment(run, tmp_path, monkeypatch, file):
+    monkeypatch.chdir(tmp_path)
+    edit({"main.tf": KEPT})
+    without = run("check").out
+    edit({file: "momlint: 1\nchanges: {discard: [legacy]}\n"})
+    assert run("check").out == without.replace("1 file", "2 files")
+    assert file not in run("inspect").out
+    assert run("check", file).code == 0
