@@ -131,7 +131,9 @@ SERVER: Final = kafka.SERVER._replace(
     },
 )
 TOPIC: Final = kafka.TOPIC._replace(removed=_retired_topic, fields={**kafka.TOPIC.fields, "replicas": _other_replicas})
-FLOW: Final = kafka.FLOW._replace(added=JOB, removed=_retired_flow, fields={**kafka.FLOW.fields, "definition": JOB})
+FLOW: Final = kafka.FLOW._replace(
+    added=JOB, removed=_retired_flow, fields={**kafka.FLOW.fields, "definition": JOB, "addresses": JOB}
+)
 #: A ``KafkaUser``, as ``CLUSTER/NAME``, and a ``KafkaMirrorMaker2``, as ``SITE/NAME``. Both follow from the others.
 LOGIN: Final = Kind("login", "links", NOTHING, NOTHING)
 MIRROR: Final = Kind("mirror", "links", NOTHING, NOTHING, dict.fromkeys(("source", "target"), NOTHING))

@@ -202,6 +202,8 @@ class _Printer:
         workers = flow.workers
         if len(zones) > 1:
             workers = min(max(2, self._tolerate.zones + 1), len(zones))
+        source = _end(flow, flow.source, is_outer=names.crosses_sites(flow))
+        target = _end(flow, flow.target, is_outer=False)
         text = self._add_file(
             site,
             f"mirrors/{name}.yaml",
@@ -211,8 +213,8 @@ class _Printer:
             version=names.version_text(names.release_of(host.servers[0])),
             workers=workers,
             zones=zones,
-            source=_end(flow, flow.source, is_outer=names.crosses_sites(flow)),
-            target=_end(flow, flow.target, is_outer=False),
+            source=source,
+            target=target,
             copied_from=names.site_of(flow.source) if names.crosses_sites(flow) else None,
             tasks=tasks,
             allowed=allowed,
@@ -223,7 +225,12 @@ class _Printer:
         )
         ends = {"source": flow.source.name, "target": flow.target.name}
         self.resources.items += (
-            strimzi.with_values(kafka.flow_item(flow), strimzi.FLOW, definition=names.short_digest(text)),
+            strimzi.with_values(
+                kafka.flow_item(flow),
+                strimzi.FLOW,
+                definition=names.short_digest(text),
+                addresses=[source.servers, target.servers],
+            ),
             Item(strimzi.MIRROR, item_name(site, name), ends, flow.links[0].place),
         )
 

@@ -89,6 +89,7 @@ def _write(_design: Design, folder: Folder, rendering: Rendering[Resources]) -> 
         sentences.append(_applying(overlays, plan.flows))
     if clusters := [each for each in plan.clusters if is_first or (strimzi.CLUSTER.noun, each.name) in added]:
         sentences += _for_new_clusters(clusters)
+    added |= {(change.noun, change.difference.name) for change in rendering.changes if change.field == "addresses"}
     sentences += _connections([flow for flow in plan.flows if is_first or (strimzi.FLOW.noun, flow.name) in added])
     return Account(len(resources.files) + len(new_overlays), (), sentences)
 
@@ -128,7 +129,7 @@ def _for_new_clusters(clusters: Sequence[PlannedCluster]) -> Iterator[str]:
 
 
 def _connections(flows: Sequence[PlannedFlow]) -> Iterator[str]:
-    """Yield what the owner must supply, so that new flows reach another site or an external cluster."""
+    """Yield what the owner must supply, so that some flows reach another site or an external cluster."""
     sources: dict[str, PlannedCluster] = {}
     secrets: dict[tuple[str, str], dict[str, None]] = defaultdict(dict)
     supplied: dict[tuple[str, str], None] = {}

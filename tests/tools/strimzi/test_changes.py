@@ -97,6 +97,14 @@ def test_a_flow_is_added_retired_and_started_again(run):
 
 
 @pytest.mark.slow
+def test_a_new_name_of_the_source_is_listed_once(run):
+    written(run, TWO_SITES)
+    renamed = edited(TWO_SITES, 'site: "{c}"', 'site: "{c}", hosts: ["{c}.example.net"]')
+    assert "Point the name `east.example.net`" in written(run, renamed)
+    assert "Point the name" not in written(run, renamed)
+
+
+@pytest.mark.slow
 def test_a_new_never_takes_the_old_filter_and_the_right_to_read(run):
     written(run, TWO_SITES)
     before = workers()["target"]
