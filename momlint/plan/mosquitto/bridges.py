@@ -7,6 +7,9 @@ The bridge ``topic pos/# out 1 "" shop/`` may write ``shop/pos/#`` at the broker
 `client_ids` lets each bridge continue the sessions of an earlier run. A link keeps them if it gets another id, a second
 direction, another dialling end or another receiver. Each earlier session goes to the bridge that resembles it most, so
 an unchanged design keeps every id.
+
+A bridge cancels an old subscription with a line such as ``topic prices/# out 0 $SYS/unsubscribe/ ""``, which forwards
+nothing. The line stays, because momlint cannot know whether the brokers have run it.
 """
 
 from __future__ import annotations

@@ -12,6 +12,10 @@ source and each remote client gets only its own subjects, on the links of its ow
 | A source | The creation of a consumer with its filter, and flow control | Its deliveries, and ``$JSC.R.>`` |
 | A subscriber | That creation, the consumer's state, requests for messages, and acks | Its inbox |
 | A publisher | | Its inbox |
+
+These permissions do not stop a client that asks for more. It can pull from another client's consumer by name, see the
+metadata of other sources on ``$JSC.R.>``, and request the filter ``a.>`` where ``a.*`` is allowed. A leaf node that
+states the name of another one ends that one's connection, which then reconnects. It gains none of its subjects.
 """
 
 from __future__ import annotations

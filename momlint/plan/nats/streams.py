@@ -6,6 +6,8 @@ stream that is read across it, which may be a source. A stream that is read acro
 A new stream is named after its subject, as in ``ORDERS_EU_hub``. If that subject grows to ``orders.>``, `EarlierPlan`
 keeps this name, and with it the messages and consumers. A source finds its stream through the name of a domain, and
 would copy everything again through another one.
+
+Stream names differ even between domains, because one ack can otherwise acknowledge a message in two streams.
 """
 
 from __future__ import annotations

@@ -4,6 +4,10 @@ Each cluster gets a folder with the ``server.properties`` of its servers, and th
 applies it once all brokers are up. Each flow has its own file in ``mirrors/``, and its workers start last.
 
 A folder of release 0.11 records no plan, so `plan_of_files` reads it from the files. Those brokers have no ACLs.
+
+A worker saves its offsets once a minute, and when it stops. If it cannot reach its source, it is killed first, and the
+next worker copies the records since the last saved offset again. A changed filter gets a new ``config.storage.topic``,
+because the workers would first run their old filter. The job does not delete the old ``mm2-configs`` topics.
 """
 
 from __future__ import annotations

@@ -6,6 +6,9 @@ therefore trusts two self-signed certificates, and not the project's authority.
 
 A folder of release 0.11 records no plan, so `plan_of_files` reads it from the files. Unless they were edited, they have
 one fixed form.
+
+Each save rewrites the whole database, and the broker serves no client meanwhile. So a broker saves each change only if
+the design tolerates ``restarts``.
 """
 
 from __future__ import annotations

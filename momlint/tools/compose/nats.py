@@ -3,6 +3,10 @@
 The first job applies the streams, and the second waits for the links.
 
 A folder of release 0.11 records no plan, so `plan_of_files` reads its streams and domains from the files.
+
+To give a source a new filter, the job pauses the stream, finds its last copied message, and sets ``opt_start_seq``.
+``create-streams.sh.j2`` has the details. The new filter still repeats messages if all copies have expired from the
+source, or if it replaces several filters in the middle of a backlog.
 """
 
 from __future__ import annotations

@@ -3,6 +3,9 @@
 Each service gets a label with a digest of the files that it mounts. Compose recreates a service only if its definition
 changes, and the label is a part of that definition. A changed file therefore restarts exactly the services that read
 it.
+
+A volume that an image declares and that holds no data is a tmpfs, so ``down`` leaves no anonymous volume. A failed link
+does not make a broker unhealthy.
 """
 
 from __future__ import annotations

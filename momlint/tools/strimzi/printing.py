@@ -2,6 +2,10 @@
 
 ``kubectl apply`` removes nothing unless it prunes, and a pruned ``KafkaTopic`` loses its records. So no resource ever
 leaves the files. A retired topic becomes unmanaged, a retired login loses its rights, and a retired flow its workers.
+
+A server needs its own node if it has no zone, or shares one whose loss the design does not tolerate. More partitions
+for a wildcard reach only its new topics. By their size, thousands of named filters on a link can exceed the 256 KiB of
+a client-side ``kubectl apply``. A prefix or ``--server-side`` avoids that.
 """
 
 from __future__ import annotations
