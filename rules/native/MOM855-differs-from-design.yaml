@@ -16,6 +16,7 @@ reported_by:
   - deployments/designs/products/rabbitmq.py
   - deployments/designs/required_settings.py
   - deployments/designs/streams.py
+  - deployments/designs/written_bases.py
   - deployments/designs/written_links.py
 traits:
   compares_with_design: true

@@ -7,6 +7,7 @@ reported_by:
   - deployments/designs/compose.py
   - deployments/designs/link_settings.py
   - deployments/designs/links.py
+  - deployments/designs/written_bases.py
   - deployments/designs/written_links.py
   - run/inputs.py
 traits:

@@ -23,6 +23,7 @@ from momlint.deployments.designs.kubernetes_mirrors import MirrorComparison
 from momlint.deployments.designs.links import LinkComparison
 from momlint.deployments.designs.products import kafka, mosquitto, nats, rabbitmq
 from momlint.deployments.designs.required_settings import judged, settings_of_design
+from momlint.deployments.designs.written_bases import undeployed_parts
 from momlint.deployments.designs.written_links import BrokerSettings, unconfirmed_links
 from momlint.findings import Affected, Draft, Finding, Proof, Related, RelatedDraft
 from momlint.findings.verdict import WRITTEN_ONLY, AssumedDetail, Limit, Property
@@ -58,6 +59,7 @@ def compare(result: FileResult, part: TopologyFindings, sides: Sides, options: O
             *invalid_host_names(sides),
             *unread_jobs(sides),
             *unmounted_scripts(sides),
+            *undeployed_parts(sides),
         )
         differences += LinkComparison(sides, brokers.odd).differences()
         clusters = ClusterComparison(sides)

@@ -190,6 +190,11 @@ class Sides:
         """Return the folder of the files, if ``render`` has written them."""
         return self._opened.deployment.written_folder if self._opened.deployment else None
 
+    @property
+    def main_files(self) -> tuple[str, ...]:
+        """Return the file of each project and standalone broker."""
+        return self._opened.deployment.main_files if self._opened.deployment else ()
+
     def is_written(self, location: Location) -> bool:
         """Return whether a value is in a Kustomize base that ``render`` has written, and not in an owner's overlay."""
         file, _ = real_location(self._opened, *location)

@@ -24,14 +24,16 @@ from typing import NamedTuple
 import yaml
 
 import momlint
+from momlint.checking.options import Options
 from momlint.findings.verdict import State, Status
 from momlint.model.topology.load import load_source
 from momlint.plan.design import design_of
 from momlint.readers.interface import link_design
 from momlint.source.reader import read_any
-from momlint.tools.compose import printing as compose
+from momlint.tools.compose.printing import completed, printed
+from momlint.tools.folders.folder import Folder
 from momlint.tools.folders.target import Numbers, Refused
-from momlint.tools.strimzi import printing as strimzi
+from momlint.tools.strimzi import target as strimzi
 from tests.deployments.designs.variations import add_kafka_details, vary
 from tests.reference import cluster_generator
 from tests.support.repositories import write
@@ -75,10 +77,16 @@ def check(folder, **options):
     return momlint.check(Path(folder, "topology.yaml"), root=folder, engine="graph", jobs=1, **options)
 
 
-def printout(design, target):
+def written(design, target, path):
+    """Write the files of a design, and return their printout. Strimzi's get their list, and Compose's no secrets."""
     if target == "strimzi":
-        return strimzi.printed(design, Numbers())
-    return compose.completed(compose.printed(design, Numbers()), "design", {})
+        folder = Folder(str(path))
+        rendering = strimzi.TARGET.rendering_of(design, folder, Options(root=str(path.parent)), False)
+        rendering.write_to(folder)
+        return rendering.printout
+    project = completed(printed(design, Numbers()), "design", {})
+    write(project.files | project.owner_files, path)
+    return project
 
 
 def round_trip(text, folder, target="compose"):
@@ -89,11 +97,10 @@ def round_trip(text, folder, target="compose"):
         return Trip("not proved")
     (loaded,) = load_source(read_any(text.encode(), str(Path(folder, "topology.yaml"))), link_design=link_design)
     try:
-        project = printout(design_of(loaded, alone.verdict.settings), target)
+        project = written(design_of(loaded, alone.verdict.settings), target, Path(folder, "deploy"))
     except Refused as refused:
         return Trip("refused", tuple(refusal.reason for refusal in refused.refusals))
     files = project.files | project.owner_files
-    write(files, Path(folder, "deploy"))
     write({"topology.yaml": text + COMPARED}, folder)
     deployed = check(folder)
     details = [*findings_beyond(alone, deployed)]
@@ -154,6 +161,9 @@ def lost_promises(before, after, cluster_of, target="compose", external=frozense
     def levels(verdict):
         # After `among`, a design names a cluster and its deployment names the servers.
         losses = [(level.topics, level.survives.partition(" among ")[0]) for level in verdict.service_levels]
+        if target == "strimzi":  # A proof about pods words the loss of one zone as `zones: 1`, and names it last.
+            losses = [(topics, loss.replace("`zones: 1`", "any one zone")) for topics, loss in losses]
+            losses = [(topics, frozenset(re.findall(r"any \w+ \w+|`[^`]+`", loss))) for topics, loss in losses]
         return {(topic, loss) for topics, loss in losses for topic in with_written_keys(set(topics))}
 
     def of_clients(verdict):

@@ -81,6 +81,38 @@ def test_a_patch_that_breaks_a_promise_is_an_error_at_its_line(run):
     assert contents() == files
 
 
+#: The external cluster lets the proof assume each link that the files lack.
+WITH_EXTERNAL = """\
+momlint: 1
+routing: {product: kafka}
+brokers: {shop: {external: true, hosts: [shop.example]}, lake: {}}
+links: [{from: shop, to: lake}]
+topics: {orders: {publishers: [shop], subscribers: [lake], arrives_as: shop.orders}}
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("file", "line", "message"),
+    [
+        ("base/production/lake.yaml", "kind: Kafka\n", "`kind` is missing"),
+        ("base/production/lake.yaml", "---\n", "the key `apiVersion` appears twice"),
+        ("base/production/lake.yaml", "  labels: {strimzi.io/cluster: lake}\n", "do not show the servers of `lake`"),
+        ("base/production/mirrors/shop-to-lake.yaml", "apiVersion: kafka.strimzi.io/v1\n", "`apiVersion` is missing"),
+        ("base/production/mirrors/shop-to-lake.yaml", "spec:\n", "`spec` is missing"),
+        ("base/production/kustomization.yaml", "  - lake.yaml\n", "do not show the servers of `lake`"),
+        ("overlays/production/kustomization.yaml", "  - ../../base/production\n", "this file is not deployed"),
+    ],
+    ids=["kind", "separator", "label", "api-version", "spec", "file", "base"],
+)
+def test_a_resource_that_kubernetes_would_not_get_withholds_the_proof(run, file, line, message):
+    written(run, WITH_EXTERNAL)
+    path = Path("deploy", file)
+    path.write_text(path.read_text().replace(line, "", 1))
+    code, output, _ = run("check", "topology.yaml")
+    assert (code != 0, message in " ".join(output.split())) == (True, True), output
+
+
 @pytest.mark.slow
 def test_a_further_environment_is_compared_too(run):
     written(run, ONE_CLUSTER)

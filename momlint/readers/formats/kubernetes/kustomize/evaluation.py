@@ -17,6 +17,7 @@ from momlint.readers.formats.allow_lists import allow_lists
 from momlint.readers.formats.filesystem import open_source
 from momlint.readers.formats.kubernetes import WORKLOADS
 from momlint.readers.formats.kubernetes.charts.releases import release_object
+from momlint.readers.formats.kubernetes.kustomize.incomplete_objects import incomplete_objects
 from momlint.readers.formats.kubernetes.kustomize.patch_formats import Inexact
 from momlint.readers.formats.kubernetes.kustomize.patching import (
     AFFIXES,
@@ -36,7 +37,7 @@ from momlint.readers.formats.kubernetes.kustomize.unapplied_patches import PATCH
 from momlint.readers.formats.kubernetes.model.mappings import build, merged
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, labels, tables
 from momlint.readers.formats.kubernetes.parsing.app_template import as_written, expanded
-from momlint.readers.formats.kubernetes.parsing.manifests import Manifest, read_manifest
+from momlint.readers.formats.kubernetes.parsing.manifests import Manifest
 from momlint.source.values import Invalid, Scalar, Table, rewritten, walk
 from momlint.source.yaml_values import parse
 
@@ -74,10 +75,10 @@ class KustomizeBuild:
             if file in self._tree.documents:
                 self._built[file] = self._kustomization(self._tree.documents[file][0], [])
             else:
-                self.manifests.append(
-                    read_manifest(open_source(file, self._tree.access), self._variables, self._tree.products)
-                )
-                self._built[file] = as_written(self.manifests[-1].resources)
+                manifest = self._tree.take_manifest(file, self._variables)
+                self.manifests.append(manifest)
+                self.problems += incomplete_objects(manifest, self._tree.products)
+                self._built[file] = as_written(manifest.resources)
         return self._built[file]
 
     def _kustomization(self, body: Table, resources: list[KubernetesObject]) -> list[KubernetesObject]:

@@ -40,7 +40,6 @@ from momlint.readers.formats.kubernetes.parsing.app_template import as_written
 from momlint.readers.formats.kubernetes.parsing.manifests import (
     may_concern_broker,
     may_describe_workload,
-    read_manifest,
 )
 from momlint.readers.formats.kubernetes.parsing.relevance import mentions_broker, mentions_store
 from momlint.readers.formats.kubernetes.rendering.output import add_rendered
@@ -119,11 +118,10 @@ def _concerns_broker(file: str, tree: KustomizationTree, *, counts_stores: bool 
         return counts_stores or kind not in tree.products.stores.kinds
     if not may_concern_broker(data, tree.products):
         return False
-    source = open_source(file, tree.access)
     if file in tree.documents or b"apiVersion" not in data:
-        text = source.text.text
+        text = open_source(file, tree.access).text.text
         return mentions_broker(text, tree.products) or (counts_stores and mentions_store(text, tree.products))
-    manifest = read_manifest(source, {}, tree.products)
+    manifest = tree.manifest(file)
     has_stores = bool(manifest.relevant) or any(workload.distribution for workload in manifest.unread)
     return manifest.is_broken or manifest.has_links or (counts_stores and has_stores)
 

@@ -25,6 +25,7 @@ from momlint.readers.formats.known_products import Products
 from momlint.readers.formats.kubernetes import KUSTOMIZATIONS
 from momlint.readers.formats.kubernetes.charts.releases import ChartSource
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, store_of, unknown
+from momlint.readers.formats.kubernetes.parsing.manifests import Manifest, read_manifest
 from momlint.source.values import InterpolationEdit, Invalid, PackagingFile, Scalar, Table, join, walk
 from momlint.source.yaml_values import parse
 
@@ -80,12 +81,26 @@ class KustomizationTree:
         self.omitted: list[Problem] = []
         self.guesses: list[Guess] = []
         self._variables = variables or {}
+        self._manifests: dict[str, Manifest] = {}
         self._root = access.widest_root_for(file)
         self._load(file, (file,))
 
     def relative(self, file: str) -> str:
         """Return the path of a file from the root."""
         return relative_path(file, self._root)
+
+    def manifest(self, file: str) -> Manifest:
+        """Return the objects of a file without any variables. The caller must not change them."""
+        if file not in self._manifests:
+            self._manifests[file] = read_manifest(open_source(file, self.access), {}, self.products)
+        return self._manifests[file]
+
+    def take_manifest(self, file: str, variables: Mapping[str, str]) -> Manifest:
+        """Return the objects of a file for one build. No other build gets the same ones."""
+        parsed = self._manifests.pop(file, None)
+        if parsed is not None and not variables:
+            return parsed
+        return read_manifest(open_source(file, self.access), variables, self.products)
 
     def _load(self, file: str, parents: tuple[str, ...]) -> None:
         """Parse a kustomization, read the files that it refers to, and load its bases and transformers.
