@@ -7,7 +7,7 @@ kind if it has one. For example, ``ignore=("MOM8",)`` disables ``MOM808/wrong-po
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
@@ -27,6 +27,7 @@ from momlint.source.workspace import RenderSettings, Workspace
 
 if TYPE_CHECKING:
     from momlint.findings.catalogue import Rule
+    from momlint.findings.settings import Setting
     from momlint.model.custom_rules.records import CustomRule
     from momlint.source.parquet_table import GivenTable, ParquetTable
 
@@ -103,6 +104,8 @@ class Options:
     named: tuple[str, ...] = ()
     tables: Mapping[str, GivenTable | ParquetTable] = field(default_factory=dict)
     compares_written_folders: bool = False
+    #: The settings that the proof of the only design lists, if the caller has just proved it without its deployment.
+    design_settings: Collection[Setting] | None = None
     #: As in `Request`.
     only_keys: frozenset[str] | None = None
     #: A table of topics or filters with this many rows is checked by class, in slices; see `large_tables`.

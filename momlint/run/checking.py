@@ -5,7 +5,7 @@ Start with `Run`. A command that needs only the topologies, such as ``inspect``,
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import replace
 from functools import partial
@@ -43,6 +43,7 @@ if TYPE_CHECKING:
     from momlint.checking.pipeline import Finish
     from momlint.comparison.comparing import BaseComparison
     from momlint.findings import Finding, Report
+    from momlint.findings.settings import Setting
     from momlint.model.opened import Opened
     from momlint.run.cache.results import RunCache, UnitCache
     from momlint.run.settings import Config
@@ -106,13 +107,20 @@ class Run:
         *,
         finds_root_causes: bool = True,
         baseline: Baseline | None = None,
+        design_settings: Collection[Setting] | None = None,
     ) -> Report:
-        """Check the inputs, in this process or with the requested workers. `baseline` replaces that of the options."""
+        """Check the inputs, in this process or with the requested workers. The keywords replace those of `options`."""
         from momlint.checking import lint_units
 
         inputs = self.inputs
         read_stdin = read_stdin and inputs.take_piped_packaging(read_stdin)
-        prepare = partial(self._prepared, progress=progress, finds_root_causes=finds_root_causes, baseline=baseline)
+        prepare = partial(
+            self._prepared,
+            progress=progress,
+            finds_root_causes=finds_root_causes,
+            baseline=baseline,
+            design_settings=design_settings,
+        )
         with inputs.reading(), self._reusing_steps():
             if self._runner is None:
                 units = inputs.units(supplements=True, compares_written_folders=True)
@@ -142,12 +150,18 @@ class Run:
         progress: Callable[[str], None],
         finds_root_causes: bool,
         baseline: Baseline | None,
+        design_settings: Collection[Setting] | None,
     ) -> Iterator[tuple[Options, Finish]]:
         """Yield the options of one check, and the function that builds its report. ``--base`` affects both."""
         from momlint.checking import merge
 
         inputs, base = self.inputs, self._base
-        options = replace(inputs.options, finds_root_causes=finds_root_causes, compares_written_folders=True)
+        options = replace(
+            inputs.options,
+            finds_root_causes=finds_root_causes,
+            compares_written_folders=True,
+            design_settings=design_settings,
+        )
         if baseline is not None:
             options = replace(options, baseline=baseline)
         unchecked = [

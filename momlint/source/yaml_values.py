@@ -60,6 +60,11 @@ def parse_values(
     return parser.documents(only_mappings=False)
 
 
+def _size_of(text: str) -> int:
+    """Return the number of values that a string counts as. Each alias of a long one is interpolated separately."""
+    return 1 + len(text) // 100
+
+
 class _Parser:
     def __init__(self, source: PackagingFile, start: int, end: int | None, unique_keys: bool, max_values: int) -> None:
         import yaml  # Terraform and CloudFormation in JSON need no YAML, which is slow to import.
@@ -118,6 +123,10 @@ class _Parser:
 
     def _node(self, event: Any, depth: int) -> _Node:
         """Build the node that starts with `event`, and read its children. An alias counts at its anchor's full size."""
+        if isinstance(event, self._yaml.ScalarEvent) and event.tag is None and event.anchor is None:
+            size = _size_of(event.value)  # Most nodes are such scalars, and need none of the steps below.
+            self._count(event, size, depth)
+            return _Node(None if not event.style and event.value in _NULL else self._scalar(event), None, size, 0)
         if isinstance(event, self._yaml.AliasEvent):
             node = self._anchors.get(event.anchor or "")
             if node is None:
@@ -125,8 +134,7 @@ class _Parser:
             self._count(event, node.size, depth + node.height)
             return node
         before = self._size
-        # A long string counts as several values, because each alias of it is interpolated separately.
-        self._count(event, 1 + len(getattr(event, "value", "")) // 100, depth)
+        self._count(event, _size_of(getattr(event, "value", "")), depth)
         children: list[_Node] = []
         value: Value
         if isinstance(event, self._yaml.ScalarEvent):

@@ -117,7 +117,13 @@ def _render(
     progress("checking the files")
     unedited, future = rendering.unedited, rendering.future
     check = partial(
-        check_files, design.loaded, output, progress=progress, max_file_mb=run.arguments.max_file_mb, target=target.name
+        check_files,
+        design.loaded,
+        output,
+        progress=progress,
+        max_file_mb=run.arguments.max_file_mb,
+        target=target.name,
+        design_settings=report.proof.settings,
     )
     confirmation = check(future)
     if confirmation.has_failed:

@@ -36,6 +36,9 @@ def settings_of_design(sides: Sides, options: Options) -> Iterator[Setting]:
     """Yield the settings that a check of the design alone lists. The deployment's own check proves the requirements."""
     if sides.alone is None:
         return
+    if options.design_settings is not None:
+        yield from options.design_settings
+        return
     options = replace(options, engine="graph", certificate_folder=None, sections=())
     yield from analyse_topologies(Opened(sides.alone.source, [sides.alone]), options, FleetServices()).proof.settings
 

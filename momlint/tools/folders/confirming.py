@@ -18,6 +18,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import Final, NamedTuple
 
 from momlint.findings import Report, Severity
+from momlint.findings.settings import Setting
 from momlint.findings.verdict import Status
 from momlint.model.topology.load import LoadedTopology
 from momlint.model.topology.named_files import digest_of_design
@@ -66,8 +67,12 @@ def check_files(
     progress: Callable[[str], None],
     max_file_mb: int | None = None,
     target: str = COMPOSE,
+    design_settings: Collection[Setting] | None = None,
 ) -> Confirmation:
-    """Check a design with the `files` that its `folder` will have. Raises `OSError`."""
+    """Check a design with the `files` that its `folder` will have. Raises `OSError`.
+
+    `design_settings` are those of the design's proof. Without them, the check proves the design alone again.
+    """
     with tempfile.TemporaryDirectory(prefix="momlint-") as scratch:
         root = os.path.realpath(scratch)
         # A path that leaves the folder must stay in the copy.
@@ -87,7 +92,7 @@ def check_files(
         arguments = Arguments([design], ignore=_ADVICE, root=root, max_file_mb=max_file_mb, no_respect_gitignore=True)
         run = Run(arguments, settings=Config())
         with run.on_all_cores():
-            report = run.check(progress=progress, finds_root_causes=False)
+            report = run.check(progress=progress, finds_root_causes=False, design_settings=design_settings)
     return Confirmation(report, originals)
 
 
