@@ -166,7 +166,8 @@ def _acls_of(
     of_flows += (acl for flow in incoming for acl in _at_target(flow, mirrors))
     #: The one login that may use each internal topic or group. Those of Kafka itself have none.
     owners: dict[Resource, Login | None] = {Resource("topic", name): None for name in _INTERNAL_TOPICS}
-    owners |= {_offset_syncs(flow): flow_login(flow) for flow in outgoing}
+    if not has_operator:
+        owners |= {_offset_syncs(flow): flow_login(flow) for flow in outgoing}
     owners |= {
         resource: flow_login(flow) for flow in incoming for resource in _worker_state(flow, has_operator=has_operator)
     }
@@ -240,9 +241,12 @@ def _offset_syncs(flow: PlannedFlow) -> Resource:
 
 def _worker_state(flow: PlannedFlow, *, has_operator: bool) -> list[Resource]:
     topics = [Resource("topic", name) for name in flow.worker_topics]
+    topics.append(Resource("topic", flow.config_topics_prefix, is_prefix=True))
+    if not has_operator:
+        return [*topics, Resource("group", flow.group)]
     # An operator replaces the workers one by one, so each version of a flow needs its own group.
-    group = Resource("group", f"{flow.group}.", is_prefix=True) if has_operator else Resource("group", flow.group)
-    return [*topics, Resource("topic", flow.config_topics_prefix, is_prefix=True), group]
+    group = Resource("group", f"{flow.group}.", is_prefix=True)
+    return [*topics, Resource("topic", flow.offset_syncs_topic_at_target), group]
 
 
 def _reports(flow: PlannedFlow) -> list[Resource]:

@@ -208,6 +208,11 @@ class PlannedFlow:
         return f"mm2-offset-syncs.{self.target.name}.internal"
 
     @property
+    def offset_syncs_topic_at_target(self) -> str:
+        """Return the name of that topic under ``offset-syncs.topic.location: target``."""
+        return f"mm2-offset-syncs.{self.source.name}.internal"
+
+    @property
     def checkpoints_topic(self) -> str:
         """Return the name of the topic with its translated offsets."""
         return f"{self.source.name}.checkpoints.internal"

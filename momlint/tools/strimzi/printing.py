@@ -287,7 +287,10 @@ def _connector_values(flow: PlannedFlow) -> Iterator[Value]:
     """Yield the settings of a flow's source connector. The Topic Operator owns the settings of a written mirror."""
     for value in flow.values:
         is_replaced = value.setting is facts.MIRROR_SYNC_CONFIGS and not flow.target.is_external
-        if not (is_replaced or value.setting in _OF_OTHER_CONNECTORS):
+        if value.setting is facts.MIRROR_OFFSET_SYNCS.replicas:
+            setting = value.setting._replace(reason="the target needs room for the topic of offset syncs")
+            yield Value(setting, flow.target.mirror_maker_replicas)
+        elif not (is_replaced or value.setting in _OF_OTHER_CONNECTORS):
             yield value
     if not flow.target.is_external:
         yield Value(

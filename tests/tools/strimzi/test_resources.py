@@ -93,6 +93,23 @@ def test_a_mirror_runs_at_its_target_and_dials_the_outer_listener(run):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(("sources", "targets"), [(3, 1), (1, 3)])
+def test_a_mirror_keeps_its_offset_syncs_at_its_target(run, sources, targets):
+    """A real mirror that started while its source restarted never created them there, and then stalled."""
+    east = f'"east-{{n}}": {{for_each: {{n: 1..{sources}}}, cluster: east, site: a}}'
+    west = f'"west-{{n}}": {{for_each: {{n: 1..{targets}}}, cluster: west, site: b}}'
+    topic = "orders: {publishers: [east], subscribers: [west], arrives_as: east.orders}"
+    written(run, design(topic, links=["from: east, to: west"], brokers=f"{{{east}, {west}}}"))
+    (mirror,) = spec("KafkaMirrorMaker2", "east-to-west", "b")["mirrors"]
+    for connector in ("sourceConnector", "checkpointConnector"):
+        assert mirror[connector]["config"]["offset-syncs.topic.location"] == "target"
+    assert mirror["sourceConnector"]["config"].get("offset-syncs.topic.replication.factor", 3) == targets
+    assert may("link-east-to-west-at-west", "b", "Create", "mm2-offset-syncs.east.internal")
+    assert not may("app-west", "b", "Write", "mm2-offset-syncs.east.internal")
+    assert not may("link-east-to-west-at-east", "a", "Write", "mm2-offset-syncs.west.internal")
+
+
+@pytest.mark.slow
 def test_the_outer_listener_has_the_hosts_of_its_cluster(run):
     brokers = "{east: {site: a, hosts: [kafka.example.net]}, west: {site: b}}"
     topic = "orders: {publishers: [east], subscribers: [west], arrives_as: east.orders}"

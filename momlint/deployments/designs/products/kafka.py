@@ -29,7 +29,7 @@ from momlint.prove.bridged.stores.routes import RouteFinder
 from momlint.readers.products.kafka.clustering.mirrored_topics import REMOTE_TOPIC
 from momlint.readers.products.kafka.clustering.topics import retention_of
 from momlint.readers.products.kafka.membership import is_server
-from momlint.readers.products.kafka.mirrors.flows import MirrorFlow, flow_of
+from momlint.readers.products.kafka.mirrors.flows import OFFSET_SYNCS_LOCATION, MirrorFlow, flow_of
 from momlint.readers.products.kafka.model.partitions import default_partitions, partitions_of
 from momlint.readers.products.kafka.model.servers import KafkaServer
 
@@ -233,6 +233,9 @@ def _flow_has(flow: MirrorFlow, setting: Setting) -> bool:
         return bool(own_topics) and all(created.factor is not None for created in own_topics)
     if is_about(facts.MIRROR_INTERNAL_REST.name) and flow.connector is not None:
         return True  # Kafka Connect has no such setting.
+    location = flow.settings.get(OFFSET_SYNCS_LOCATION)
+    if is_about(facts.MIRROR_OFFSET_SYNCS.replicas.name) and location is not None and location.text == "target":
+        return True  # The design's number fits the source, which then has no such topic.
     key = _key_in(flow, setting)
     if key is None:
         return False

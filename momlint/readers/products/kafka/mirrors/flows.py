@@ -62,6 +62,7 @@ _FORMERLY_INTERNAL: Final = ("*-internal", "*.internal")
 #: The default of `topics.exclude`, without the topics that are always internal.
 EXCLUDED_BY_DEFAULT: Final = ("*.replica", "mm2*.internal")
 SYNC_CONFIGS: Final = "sync.topic.configs.enabled"
+OFFSET_SYNCS_LOCATION: Final = "offset-syncs.topic.location"
 #: The settings that decide the retention of mirrors, and those that a design may list.
 _KEPT_KEYS: Final = (
     SYNC_CONFIGS,
@@ -71,6 +72,7 @@ _KEPT_KEYS: Final = (
     "use.defaults.from",
     "replication.factor",
     "offset-syncs.topic.replication.factor",
+    OFFSET_SYNCS_LOCATION,
     "refresh.topics.interval.seconds",
     "dedicated.mode.enable.internal.rest",
     "producer.override.max.request.size",
