@@ -33,6 +33,12 @@ class ConfiguredPasses(DeploymentPasses):
                 from momlint.deployments.closed_topics import add_closed_topics
 
                 add_closed_topics(result, part, loaded, opened, options)
+                if any(
+                    broker.family.name == "kafka" for broker in opened.joined[loaded.index].network.brokers.values()
+                ):
+                    from momlint.deployments.unapplied_resources import add_unapplied_resources
+
+                    add_unapplied_resources(result, part, loaded, opened, options)
             if loaded.topology is not None and loaded.design is not None and not part.is_only_delivery:
                 from momlint.deployments.designs.checking import compare
                 from momlint.deployments.designs.context import Sides

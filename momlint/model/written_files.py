@@ -158,3 +158,8 @@ def is_inside(path: str) -> bool:
 def is_retired(values: Values) -> bool:
     """Return whether the last run's design no longer had an item."""
     return bool(values.get(RETIRED))
+
+
+def default_outer_host(cluster: str, site: str) -> str:
+    """Return the name under which other sites dial a Strimzi cluster without ``hosts``."""
+    return f"{cluster}.{site}.internal"

@@ -281,6 +281,10 @@ class Ledger:
         """Return whether an entry is known to violate a rule."""
         return code in self.violated.get(key, ())
 
+    def is_unchecked(self, key: str) -> bool:
+        """Return whether a check names an entry as one that it does not apply to."""
+        return key in self._unchecked
+
     def name_exempt(self, routes: Iterable[ExemptRoute]) -> None:
         """Record the names of exempt routes. Read no more of them than `MAX_EXEMPTIONS` allows."""
         self.exemptions += islice(routes, MAX_EXEMPTIONS - len(self.exemptions))

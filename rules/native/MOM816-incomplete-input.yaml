@@ -6,6 +6,7 @@ since: "0.2.0"
 file: mosquitto.conf
 reported_by:
   - deployments/designs/products/kafka_configs.py
+  - deployments/unapplied_resources.py
   - model/topology/resolution/clients.py
   - model/topology/resolution/filter_copies.py
   - model/topology/resolution/overlaps.py

@@ -28,8 +28,8 @@ why: >-
   With `design: true`, the `brokers` and `links` of a topology file are the whole network. The brokers' configuration
   lacks one of them, has a further one, or gives one other topics, standbys or settings. The rule also reports a
   topic, queue or stream that is missing or has other replicas, a line that contradicts a setting under `You must set`,
-  pods that are pinned to a zone which their cluster lacks, and a mirror that dials an internal address of another site
-  or whose workers have too few zones. The finding names the requirements that the difference
+  pods that are pinned to a zone which their cluster lacks, and a mirror that dials an internal address of another site,
+  trusts the wrong authority or has workers in too few zones. The finding names the requirements that the difference
   breaks. A folder of `momlint render` is compared with its design in the same way. If the design has
   changed since then, one finding says to run `render` again.
 remedy: >-

@@ -23,6 +23,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from momlint.base.name_patterns import VARIABLE, substitute
 from momlint.model.facts.topic_defaults import INTERNAL_TOPIC
+from momlint.model.topology.short_forms.cells import unless_blank
 from momlint.source.decoding import REPLACEMENT
 from momlint.source.doubtful_rows import is_error_value
 
@@ -94,5 +95,5 @@ def filled(text: str, cells: Mapping[str, Sequence[str]]) -> Sequence[str]:
 def _states(cells: Sequence[str]) -> Iterable[object]:
     """Return whether each cell is filled. A damaged cell is an error, so it stays as it is."""
     if REPLACEMENT not in "".join(cells) and not any(map(is_error_value, set(cells))):
-        return map(bool, cells)
-    return [cell if REPLACEMENT in cell or is_error_value(cell) else bool(cell) for cell in cells]
+        return map(bool, cells if all(map(str.isascii, cells)) else map(unless_blank, cells))
+    return [cell if REPLACEMENT in cell or is_error_value(cell) else bool(unless_blank(cell)) for cell in cells]

@@ -18,6 +18,7 @@ import numpy as np
 
 from momlint.base.name_patterns import VARIABLE, substitute
 from momlint.checking.large_tables.marks import filled
+from momlint.model.topology.short_forms.cells import unless_blank
 from momlint.source.large_tables import cells_of
 
 if TYPE_CHECKING:
@@ -123,9 +124,8 @@ def members_of(
             )
             if entry.owner_row is not None and (variables := VARIABLE.findall(entry.owner)):
                 table = tables[entry.owner_row.file]
-                members = members._replace(
-                    owners=filled(entry.owner, table.cells(table.rows_like(entry.owner_row, numbers), variables))
-                )
+                owners = filled(entry.owner, table.cells(table.rows_like(entry.owner_row, numbers), variables))
+                members = members._replace(owners=[*map(unless_blank, owners)])
             if entry.row is not None:
                 table = tables[entry.row.file]
                 rows = table.rows_like(entry.row, numbers)

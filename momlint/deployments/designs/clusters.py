@@ -325,6 +325,7 @@ def foreign_zones(sides: Sides) -> Iterator[Difference]:
     """Yield a difference for each cluster that has pods which may run in none of its designed zones.
 
     A design may call its zones `a` and `b`, whatever the nodes' labels are. That shows if no pin has any of its names.
+    A written folder has the design's names.
     """
     if not sides.design.is_whole:
         return
@@ -336,7 +337,8 @@ def foreign_zones(sides: Sides) -> Iterator[Difference]:
         if members and cluster and cluster.placement and all(member.entry.zone for member in members):
             pins = [pin for pin in cluster.placement.pins if pin.domain == "zone" and pin.values]
             pinned_clusters.append((written.name, members, {member.entry.zone for member in members}, pins))
-    if all(zones.isdisjoint(pin.values) for _, _, zones, pins in pinned_clusters for pin in pins):
+    has_own_names = all(zones.isdisjoint(pin.values) for _, _, zones, pins in pinned_clusters for pin in pins)
+    if has_own_names and sides.written_folder is None:
         return
     for name, members, zones, pins in pinned_clusters:
         if pin := next((pin for pin in pins if zones.isdisjoint(pin.values)), None):

@@ -9,20 +9,23 @@ A folder that ``render`` has written has all users and all listeners, so there a
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from functools import cached_property
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.base.phrasing import listed, phrase
 from momlint.deployments.claims import is_local_name
 from momlint.deployments.designs.context import DIFFERS, Difference, Sides
+from momlint.deployments.mirror_routes import MirrorRoutes, connected_ends
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.model.network.applications import as_client, link_sessions
 from momlint.model.network.clusters import location_of
+from momlint.model.written_files import default_outer_host
 from momlint.readers.products.kafka.access.users import KafkaPrincipals
 from momlint.readers.products.kafka.client_rights import has_all_users
 from momlint.readers.products.kafka.membership import is_server
 from momlint.readers.products.kafka.model.servers import KafkaServer
+from momlint.readers.products.kafka.packaging.strimzi_fields import CLIENTS_AUTHORITY, CLUSTER_AUTHORITY
 
 if TYPE_CHECKING:
     from momlint.model.facts.stores import Location
@@ -68,10 +71,11 @@ class MirrorComparison:
         return any(end.other_sites and (end.session.secrets or end.session.user) for end in self._ends)
 
     def differences(self) -> Iterator[Difference]:
-        """Yield the addresses and logins that do not work, and the workers that a tolerated failure stops."""
+        """Yield the connections that do not work, and the workers that a tolerated failure stops."""
         for end in self._ends:
             yield from self._address_difference(end)
             yield from self._login_difference(end)
+            yield from self._trust_difference(end)
         for mirror in self._mirrors:
             yield from self._zone_difference(mirror)
 
@@ -136,6 +140,10 @@ class MirrorComparison:
         # An owner may dial the load balancer's own name instead, but does so in an overlay.
         if not is_named and self._sides.is_written(location) and end.server.is_fully_read:
             advice = f"list `{end.address.host}` under `configuration.bootstrap.alternativeNames` of that listener"
+            if any(end.address.host == default_outer_host(name, site) for site in end.cluster.sites):
+                location = server.alternative_names_at.get(end.address.port or 0, location)
+            else:
+                advice = f"dial a name of `{name}`, or {advice}"
             message = phrase("design-unnamed-listener", name=name, address=address)
             yield self._difference(location, message, advice, name, end.cluster.place.key)
 
@@ -155,21 +163,75 @@ class MirrorComparison:
             advice = f"use the Secret of the mirror's `KafkaUser` at `{name}`, or restore that user"
             yield self._difference(end.login_at, message, advice, name, end.cluster.place.key)
 
+    def _trust_difference(self, end: _MirrorEnd) -> Iterator[Difference]:
+        """Yield a difference if no trusted Secret can hold the generated authority of the dialled listener."""
+        port = self._peers.port_at(as_client(end.mirror), end.address) or end.address.port
+        wanted = end.server.settings_as(KafkaServer).authority_secrets.get(port or 0)
+        stated = (own.trusted_secrets.get(end.address.text) for own in self._sides.services_of([end.mirror.id]))
+        for secrets, location in filter(None, stated):
+            if wanted is None or wanted in secrets:
+                continue
+            # An owner's copy of the right Secret may have any name that the operator does not use.
+            is_certain = self._generated_secrets.issuperset(secrets) or self._sides.is_written(location)
+            is_reported = any((problem.file, problem.span) == location for problem in end.mirror.problems)
+            if is_certain and not is_reported:
+                name = end.cluster.name
+                advice = f"list the Secret `{wanted}` under `tls.trustedCertificates`"
+                if end.other_sites:
+                    advice += ", and copy it to the mirror's site"
+                message = phrase("design-untrusted-authority", name=name)
+                yield self._difference(location, message, advice, name, end.cluster.place.key)
+
+    @cached_property
+    def _generated_secrets(self) -> set[str]:
+        """Return the Secrets of the authorities of those clusters that generate their own."""
+        servers = (server.settings_as(KafkaServer) for server in self._servers.values())
+        secrets = {secret for server in servers for secret in server.authority_secrets.values()}
+        return secrets | {secret.removesuffix(CLUSTER_AUTHORITY) + CLIENTS_AUTHORITY for secret in secrets}
+
+    @cached_property
+    def _worker_zones(self) -> dict[str, tuple[tuple[str, ...], Location]]:
+        """Return `Service.worker_zones` by the id of each pinned mirror."""
+        services = ((mirror.id, own) for mirror in self._mirrors for own in self._sides.services_of([mirror.id]))
+        return {id_: own.worker_zones for id_, own in services if own.worker_zones}
+
+    @cached_property
+    def _routes(self) -> MirrorRoutes:
+        return MirrorRoutes(self._sides.topology, self._sides.joined.network)
+
     def _zone_difference(self, mirror: Broker) -> Iterator[Difference]:
-        """Yield a difference if a topic must reach the mirror's target without all the zones of its workers."""
-        topology = self._sides.topology
-        targets = {self._peers.name(mirror.id, route.remote.key) for route in mirror.routes}
-        for zones, location in filter(None, (own.worker_zones for own in self._sides.services_of([mirror.id]))):
-            for topic in topology.topics:
-                tolerate = topic.tolerate or topology.tolerate
-                if not topic.publishers or tolerate is None or tolerate.domain_counts.get("zones", 0) < len(zones):
-                    continue
-                remote = {topology.brokers[broker].id for broker in {*topic.subscribers} - {*topic.publishers}}
-                if name := min(remote & targets, default=None):
-                    message = phrase("design-confined-workers", name=name, zones=listed(zones), topic=topic.filter)
-                    advice = "let the workers run in more zones than the topic may lose"
-                    yield self._difference(location, message, advice, name, topic.place.key)
-                    break
+        """Yield a difference if a topic needs the mirror, and must survive the loss of all the zones of its workers."""
+        if mirror.id not in self._worker_zones:
+            return
+        topology, (zones, location) = self._sides.topology, self._worker_zones[mirror.id]
+        tolerated = filter(None, (topic.tolerate or topology.tolerate for topic in topology.topics))
+        if all(tolerate.domain_counts.get("zones", 0) < len(zones) for tolerate in tolerated):
+            return
+        stopped = {id_ for id_, (own, _) in self._worker_zones.items() if {*own} <= {*zones}}
+        lost = self._brokers_within(zones)
+        for route in self._routes.required:
+            if route.tolerate is None or route.tolerate.domain_counts.get("zones", 0) < len(zones):
+                continue
+            # The proof already covers a cluster that is lost with those zones, and so the flows at that cluster.
+            hops = [hop for hop in self._routes.hops(route) if lost.isdisjoint((hop.tail, hop.head))]
+            own = [hop for hop in hops if hop.mirror == mirror.id]
+            others = [hop for hop in hops if hop.mirror not in stopped]
+            if own and connected_ends(route, others) < connected_ends(route, [*others, *own]):
+                name, topic = self._sides.name(own[0].head), route.requirement.topic
+                message = phrase("design-confined-workers", name=name, zones=listed(zones), topic=topic.filter)
+                advice = "let the workers run in more zones than the topic may lose"
+                yield self._difference(location, message, advice, name, topic.place.key)
+                return
+
+    def _brokers_within(self, zones: Collection[str]) -> set[int]:
+        """Return the brokers whose clusters have all their pods in some zones."""
+        nodes: set[str] = set()
+        for cluster in self._sides.topology.clusters:
+            pins = [pin for pin in cluster.placement.pins if pin.domain == "zone"] if cluster.placement else []
+            pinned = {member for pin in pins if pin.values and {*pin.values} <= {*zones} for member in pin.members}
+            if pinned and len(pinned) >= len(cluster.members):
+                nodes.update(cluster.nodes)
+        return {number for number, broker in enumerate(self._sides.topology.brokers) if broker.id in nodes}
 
     def _difference(self, location: Location, message: str, advice: str, name: str, stated: Place) -> Difference:
         place = self._sides.topology.place.at_setting(location)

@@ -125,6 +125,10 @@ class Service(Placement):
     link_switch: tuple[str, Span] | None = None
     #: The zones to which an operator pins the workers of a mirror, and the location of that choice.
     worker_zones: tuple[tuple[str, ...], tuple[str, Span]] | None = None
+    #: The names of the Secrets that a mirror trusts, and the location of that choice, by each address that it dials.
+    trusted_secrets: Mapping[str, tuple[tuple[str, ...], tuple[str, Span]]] = field(default_factory=dict)
+    #: The location of the value that keeps its operator from applying its resource.
+    paused_at: tuple[str, Span] | None = None
     #: The location of ``ports`` in each Kubernetes Service that selects it.
     port_lists: tuple[tuple[str, Span], ...] = ()
     #: The kind and name of the Kubernetes object that starts it, also if that is a custom resource.

@@ -16,7 +16,7 @@ from functools import reduce
 
 from momlint.base.access import Refused
 from momlint.base.components import connected
-from momlint.base.drives import relative_path
+from momlint.base.drives import is_within, relative_path
 from momlint.base.phrasing import listed, phrase
 from momlint.base.read_cache import Parsed, real_path
 from momlint.model.network.peers import Resolution
@@ -27,6 +27,7 @@ from momlint.model.topology.load import LoadedTopology, Reject, section_place
 from momlint.model.topology.requirements.dividing import written_names
 from momlint.model.topology.validation.validate import ValidatedDocument
 from momlint.model.units import DeclaredHosts, DeployedClient, Deployment, DocumentRef, Package
+from momlint.model.written_files import BASES
 from momlint.readers.inputs.deployment import parts_of
 from momlint.readers.inputs.discovery.discover import discover
 from momlint.readers.inputs.grouping import deployments_named, deployments_to_describe
@@ -76,11 +77,36 @@ def written_to(document: DocumentRef, folder: str, workspace: Workspace, *, has_
     loaded = documents_of(document.file, workspace, folder)[document.number].loaded
     workspace = workspace_of(document.file, workspace).searching(folder)
     found = deployments_at(folder, workspace, hosts_for_clients(loaded.checked))
+    files = [file for deployment in found for file in deployment.files]
+    if has_overlays and found and len(set(files)) == len(files):
+        # Environments share their bases. So these are the sites of one environment, even if an address is wrong.
+        found = [_with_written_addresses(reduce(_merged, found), folder, loaded, workspace)]
     try:
         deployments = [_selected(found, loaded, workspace)]
     except _NotFound:
         deployments = [_selected([each], loaded, workspace) for each in found if has_overlays]
     return [deployment._replace(described_by=document._replace(written_to=folder)) for deployment in deployments]
+
+
+def _with_written_addresses(
+    deployment: Deployment, folder: str, loaded: LoadedTopology, workspace: Workspace
+) -> Deployment:
+    """Resolve each address in a written base that only resembles a cluster.
+
+    Such a mirror certainly means that cluster. The comparison with the design reports that no listener has the name.
+    """
+    similar = {}
+    for (_, host, port), resolution in deployment.cluster_peers:
+        is_single = resolution.kind == "similar" and len(resolution.targets) == 1
+        if is_single and not declared_name(declared_hosts(loaded.checked), host, port):
+            similar[host, port] = Resolution("found", resolution.targets)
+    if not similar:
+        return deployment
+    bases = [file for file in deployment.files if is_within(file, join(folder, BASES))]
+    text = b"".join(workspace.access(file).read(file) for file in bases).lower()
+    written = {end: found for end, found in similar.items() if f"servers: {end[0]}:{end[1]}".encode() in text}
+    peers = tuple((key, written.get(key[1:], known)) for key, known in deployment.cluster_peers)
+    return deployment._replace(cluster_peers=peers)
 
 
 def explain_failure(loaded: LoadedTopology, reject: Reject, workspace: Workspace) -> None:

@@ -11,7 +11,7 @@ from typing import Final
 
 from momlint.base.versions import parse_version
 from momlint.model.facts.strimzi_releases import KAFKA_VERSIONS
-from momlint.model.written_files import BASES, KUSTOMIZATION, OVERLAYS
+from momlint.model.written_files import BASES, KUSTOMIZATION, OVERLAYS, default_outer_host
 from momlint.plan.design import Login, application_login
 from momlint.plan.kafka.records import PlannedCluster, PlannedFlow, PlannedServer
 
@@ -153,4 +153,4 @@ def outer_service(cluster: str) -> str:
 def outer_hosts(cluster: PlannedCluster) -> list[str]:
     """Return the names of a cluster for other sites. Its mirrors dial the first."""
     stated = [host.lower() for server in cluster.servers for host, _ in server.written.stated_hosts()]
-    return [*dict.fromkeys(stated)] or [f"{cluster.name}.{site_of(cluster)}.internal"]
+    return [*dict.fromkeys(stated)] or [default_outer_host(cluster.name, site_of(cluster))]

@@ -280,6 +280,12 @@ def test_a_derived_retention_counts() -> None:
     assert checked.broken == [("orders", "`retention.ms` 5184000000 (60 days)")]
 
 
+def test_an_invisible_cell_is_no_owner() -> None:
+    files = design('  "{name}": {for_each: topics.csv, publishers: [main], subscribers: [main], owner: "{team}"}\n')
+    files["topics.csv"] = "name,team\norders,shop\nlogs,\u200b\n"
+    assert check(OWNER, files).broken == [("logs", "no `owner`")]
+
+
 def test_a_topology_file_gives_deployed_topics_their_owners() -> None:
     files = strimzi("{}", *(kafka_topic(name, "{replicas: 3}") for name in ("shop.orders", "logs")))
     files["topology.yaml"] = 'momlint: 1\ndeployment: .\ntopics:\n  "shop.*": {owner: shop}\n'

@@ -23,6 +23,7 @@ from momlint.model.topology.resolution.clients import ClientResolver
 from momlint.model.topology.resolution.context import MAX_RELATED, ResolutionContext
 from momlint.model.topology.resolved import Link, QueueSubscriber, Topic, Topology
 from momlint.model.topology.sections.selector_text import PartOfCluster
+from momlint.model.topology.short_forms.cells import unless_blank
 from momlint.model.topology.takeover import targets_of
 
 if TYPE_CHECKING:
@@ -138,8 +139,8 @@ class TopicResolver:
             placement=entry.placement,
             undeclared_queues=tuple(queue for queue in queues if queue.inlet.unknown),
             config=_normalised(entry.config) if entry.config else {},
-            owner=entry.owner or None,
-            description=entry.description or None,
+            owner=unless_blank(entry.owner) or None,
+            description=unless_blank(entry.description) or None,
         )
 
     def _list(self, items: Sequence[object] | None, place: Place, key: str) -> _Listed:

@@ -64,6 +64,11 @@ def visible(text: str) -> str:
     return unicodedata.normalize("NFKC", _DASH.sub("-", _BLANK.sub("", kept)))
 
 
+def unless_blank(text: str | None) -> str:
+    """Return a text, or an empty string if it prints nothing."""
+    return text if text and visible(text).strip() else ""
+
+
 def folded(text: str) -> str:
     """Return a text in lower case and without invisible characters. A hyphen stands for each run of spaces."""
     return _SPACES.sub("-", visible(text).casefold())

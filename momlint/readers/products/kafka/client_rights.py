@@ -84,7 +84,7 @@ def client_rights(network: Network) -> Callable[[Broker, str], ClientRights | No
             logins,
             partial(_grants, users),
             _Globs(),
-            of_links=_logins_of(sessions, users) | of_servers,
+            of_links=logins_of(sessions, users) | of_servers,
             file=first.file_of(at),
             without_groups={login for login in logins if not _may_join_a_group(users, login)},
             doubt=_USER_ELSEWHERE if has_operator else "",
@@ -96,7 +96,7 @@ def client_rights(network: Network) -> Callable[[Broker, str], ClientRights | No
     return lambda broker, key: rights(network.peers.name(broker.id, key))
 
 
-def _logins_of(sessions: Iterable[ClientSession], users: KafkaPrincipals) -> set[str]:
+def logins_of(sessions: Iterable[ClientSession], users: KafkaPrincipals) -> set[str]:
     """Return the principals of some sessions. The Secret of a user may have been copied to any namespace."""
     logins = set()
     for session in sessions:

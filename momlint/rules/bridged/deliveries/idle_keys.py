@@ -62,10 +62,11 @@ def _limits(context: BridgedContext, earlier: Conclusions) -> Iterator[Limit]:
 
 def _findings(context: BridgedContext, earlier: Conclusions) -> Iterator[Draft]:
     """Yield a finding for each written entry whose ``durable`` no check has used."""
-    violated = earlier.ledger_for_search().violated
+    ledger = earlier.ledger()
     by_place: dict[object, list[Topic]] = {}
     for topic in _durable(context, earlier):
-        if topic.name not in violated:  # Otherwise another finding says what to do.
+        # Otherwise another finding says what to do.
+        if topic.name not in ledger.violated and not ledger.is_unchecked(topic.name):
             by_place.setdefault(context.where(topic.durable_place), []).append(topic)
     for topics in by_place.values():
         help_ = "add `max_outage: 1h` to check the outage of a subscriber"

@@ -66,8 +66,60 @@ def workers_in(zones):
     return {"west/mirror.yaml": f"{WEST['west/mirror.yaml']}  template:{template}"}
 
 
+def annotated(file, name, annotation):
+    return edited(
+        file, f"metadata: {{name: {name}", f"metadata: {{annotations: {{strimzi.io/{annotation}}}, name: {name}"
+    )
+
+
+def paused(file, name, value="true"):
+    return MIRRORED | annotated(file, name, f'pause-reconciliation: "{value}"')
+
+
+def trusting(secret):
+    return edited("west/mirror.yaml", "east-cluster-ca-cert", secret)
+
+
+MIRRORED = {"topology.yaml": ACROSS_ZONES["topology.yaml"].partition("failures:")[0]}
+NO_AUTHORITY = edited(
+    "west/mirror.yaml", 'trustedCertificates: [{secretName: east-cluster-ca-cert, pattern: "*.crt"}]', ""
+)
+OWN_CERTIFICATE = "configuration: {brokerCertChainAndKey: {secretName: public, certificate: crt, key: key}, "
+NORTH = {
+    file.replace("west", "north"): text.replace("west", "north")
+    .replace("east.orders", "west.east.orders")
+    .replace("kafka.east.", "kafka.west.")
+    .replace("east-cluster", "west-cluster")
+    .replace("alias: east", "alias: west")
+    .replace("Pattern: orders", "Pattern: east[.]orders")
+    for file, text in WEST.items()
+}
+RELAYED = NORTH | {
+    "west/users.yaml": WEST["west/users.yaml"] + user("pull-source", "west", acl("east.orders", "Read")),
+    "topology.yaml": ACROSS_ZONES["topology.yaml"]
+    .replace("[east, west]", "[east, west, north]")
+    .replace("[orders]}", "[orders]}, {from: west, to: north, topics: [east.orders]}")
+    .replace("[west], arrives_as: ", "[north], arrives_as: west."),
+}
 MISTAKES = {
     "workers in one zone": (ACROSS_ZONES | workers_in("west-a"), "MOM855 error", "west-a"),
+    "workers of a middle hop in one zone": (RELAYED | workers_in("west-a"), "MOM855 error", "west-a"),
+    "authority of the target": (trusting("west-cluster-ca-cert"), "MOM855 error", "west-cluster"),
+    "authority of the users": (trusting("east-clients-ca-cert"), "MOM855 error", "east-clients"),
+    "no authority": (NO_AUTHORITY, "MOM855 error", "tls: {}"),
+    "paused connector": (edited("west/mirror.yaml", "{config:", "{state: paused, config:"), "MOM855 error", "paused"),
+    "paused mirror": (paused("west/mirror.yaml", "pull"), "MOM816 note", "pause"),
+    "paused cluster": (paused("east/cluster.yaml", "east"), "MOM816 note", "pause"),
+    "paused topic": (paused("east/topics.yaml", "orders"), "MOM816 note", "pause"),
+    "paused copy": (paused("west/topics.yaml", "east.orders"), "MOM816 note", "pause"),
+    "paused application": (paused("east/users.yaml", "shop"), "MOM816 note", "pause"),
+    "paused user of a mirror": (paused("east/users.yaml", "pull-source"), "MOM816 note", "pause"),
+    "paused without a design": (
+        paused("east/cluster.yaml", "east") | {"topology.yaml": REQUIREMENT},
+        "MOM816 note",
+        "pause",
+    ),
+    "retired topic": (annotated("east/topics.yaml", "orders", 'managed: "false"'), "MOM816 note", "managed"),
     "no user may write": (READ_ONLY, "MOM803 error", "orders"),
     "no user may write, without a design": (READ_ONLY | {"topology.yaml": REQUIREMENT}, "MOM803 warning", "orders"),
     "writing is denied": (application(*APPLICATION, acl("*", "Write", type="deny")), "MOM803 error", "deny"),
@@ -124,6 +176,12 @@ RIGHT = {
     "unedited": {},
     "workers in two zones": ACROSS_ZONES | workers_in("west-a, west-b"),
     "workers in one zone that may not fail": workers_in("west-a"),
+    "workers of a middle hop in two zones": RELAYED | workers_in("west-a, west-b"),
+    "renamed copy of the authority": trusting("source-authority"),
+    "public certificate": NO_AUTHORITY | edited("east/cluster.yaml", "configuration: {", OWN_CERTIFICATE),
+    "resumed mirror": paused("west/mirror.yaml", "pull", "false"),
+    "paused mirror that no route needs": paused("west/mirror.yaml", "pull") | {"topology.yaml": DESIGN},
+    "paused user that no route needs": paused("east/users.yaml", "pull-source") | {"topology.yaml": DESIGN},
     "super user": READ_ONLY | edited("east/cluster.yaml", "type: simple", "type: simple, superUsers: [CN=root]"),
     "prefix grant": application(acl("ord", "All", pattern="prefix")),
     "mirror creates the copy": UNDECLARED_COPY | target_user(acl("east.orders", "Write", "Alter", "Create")),
@@ -173,6 +231,9 @@ NO_NAME = (
 )
 WRITTEN = {
     "no name in the certificate": ("overlays/east/kustomization.yaml", "patches:\n", NO_NAME),
+    "other name at the listener": ("base/east/east.yaml", "east.east.internal", "other.internal"),
+    "other name in the mirror": ("base/west/mirrors/east-to-west.yaml", "east.east.internal", "other.internal"),
+    "other authority": ("base/west/mirrors/east-to-west.yaml", "Name: east-cluster-ca-cert", "Name: other"),
     "no user for the mirror": ("base/east/east.yaml", "name: link-east-to-west-at-east", "name: other"),
     "no application may write": ("base/east/east.yaml", "[Read, Write, Create, Describe, ", "[Read, "),
 }
@@ -185,7 +246,25 @@ def test_a_written_folder_has_all_users_and_listeners(file, old, new):
     path = Path("deploy", file)
     assert old in path.read_text()
     path.write_text(path.read_text().replace(old, new))
-    assert [code.split()[1] for code in codes(check())] == ["error"]
+    report = check()
+    assert [code.split()[1] for code in codes(report)] == ["error"]
+    if new == "other.internal":
+        assert_one(report, "MOM855 error", new)
+
+
+def test_a_written_folder_has_the_zones_of_its_design():
+    write({"topology.yaml": DESIGN.replace("deployment: .\ndesign: true\n", "")})
+    assert run("render", "topology.yaml", "--to", "strimzi", "-o", "deploy")[0] == 0
+    for path in Path("deploy/base").glob("*/*st.yaml"):
+        path.write_text(path.read_text().replace("values: [", "values: [other-"))
+    assert codes(check()) == ["MOM855 error", "MOM855 error"]
+
+
+def test_a_retired_topic_does_not_make_durable_idle():
+    design = DESIGN.replace("replicas: 3", "replicas: 3, durable: true") + "failures: {tolerate: {zones: 1}}\n"
+    report = checked(annotated("east/topics.yaml", "orders", 'managed: "false"') | {"topology.yaml": design})
+    assert {finding.code for finding in report.findings} == {"MOM816"}
+    assert any("strimzi.io/managed" in finding.help for finding in report.findings)
 
 
 # -- The operator's release --------------------------------------------------------------------------------------------

@@ -159,6 +159,10 @@ class Pod:
     link_switch: Scalar | None = None
     #: See `Service.worker_zones`.
     worker_zones: tuple[tuple[str, ...], tuple[str, Span]] | None = None
+    #: See `Service.trusted_secrets`.
+    trusted_secrets: dict[str, tuple[tuple[str, ...], tuple[str, Span]]] = field(default_factory=dict)
+    #: See `Service.paused_at`.
+    paused_at: Scalar | None = None
     #: The names of the StatefulSet pods that it stands for. They are stable host names.
     replica_names: Sequence[str] = ()
     #: These two become the fields of `momlint.readers.formats.model.Service`.

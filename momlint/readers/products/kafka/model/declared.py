@@ -64,6 +64,10 @@ class DeclaredListener(NamedTuple):
     is_internal: bool = False
     #: The host names and addresses that it states.
     outer_names: frozenset[str] = frozenset()
+    #: The first of the names that it adds to its certificate.
+    alternative_name: Scalar | None = None
+    #: The Secret of the authority that signs its certificates, if the operator generates that authority.
+    authority_secret: str = ""
 
 
 class EntityOperators(NamedTuple):
@@ -130,6 +134,8 @@ class DeclaredTopic(NamedTuple):
     ignores_racks: Scalar | None = None
     #: Set if its resource only remains because removing it would delete the records.
     retired_by: Scalar | None = None
+    #: Set if its operator ignores its resource for now.
+    paused_by: Scalar | None = None
 
     @property
     def unread_config(self) -> Scalar | None:
@@ -150,6 +156,7 @@ def topic_request(topic: DeclaredTopic, method: str = "POST", *, is_certain: boo
         "declared_by": topic.declared_by,
         "ignores_racks": topic.ignores_racks,
         "retired_by": topic.retired_by,
+        "paused_by": topic.paused_by,
     }
     body = table_of(**{key: value for key, value in fields.items() if value is not None})
     body.put(topic.name.with_value("configs"), table_of(**topic.configs))

@@ -237,6 +237,10 @@ class KafkaServer(Settings):
     internal_ports: frozenset[int] = frozenset()
     #: The host names and addresses that each declared listener states, by its port.
     outer_names: Mapping[int, frozenset[str]] = field(default_factory=dict)
+    #: The location of each `DeclaredListener.alternative_name`, by its port.
+    alternative_names_at: Mapping[int, Location] = field(default_factory=dict)
+    #: The Secret of each generated authority, by the port whose certificates it signs.
+    authority_secrets: Mapping[int, str] = field(default_factory=dict)
     #: The ports on which the certificate of a client is its login.
     certificate_ports: frozenset[int] = frozenset()
     #: The name in its own certificate, if all its listeners have one key store.

@@ -78,6 +78,10 @@ def launch_declared(broker: BrokerBuilder, cluster: DeclaredCluster, requests: S
         authoriser=cluster.authoriser,
         logins=logins,
         outer_names={listener.port: listener.outer_names for listener in cluster.listeners},
+        alternative_names_at={
+            each.port: location(each.alternative_name) for each in cluster.listeners if each.alternative_name
+        },
+        authority_secrets={each.port: each.authority_secret for each in cluster.listeners if each.authority_secret},
         internal_ports=frozenset(listener.port for listener in cluster.listeners if listener.is_internal),
         has_user_resources=cluster.has_user_resources,
         secret_prefix=cluster.secret_prefix,

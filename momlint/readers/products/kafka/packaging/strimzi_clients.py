@@ -15,13 +15,14 @@ from typing import Final
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem, Related
+from momlint.model.facts.stores import Location
 from momlint.readers.checks.certainty import graded
-from momlint.readers.formats.kubernetes.admission.refusals import Refusal, is_final, lacks, missing
+from momlint.readers.formats.kubernetes.admission.refusals import Refusal, is_final, is_placeholder, lacks, missing
 from momlint.readers.formats.kubernetes.model.cluster import KubernetesCluster
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, unknown
 from momlint.readers.products.kafka.mirrors.connect import WORKER
 from momlint.readers.products.kafka.mirrors.sessions import CERTIFICATE_SECRET, SERVERS
-from momlint.readers.products.kafka.packaging.strimzi_fields import cluster_name, stated, tables_at
+from momlint.readers.products.kafka.packaging.strimzi_fields import CLUSTER_AUTHORITY, cluster_name, stated, tables_at
 from momlint.source.values import Invalid, Scalar, Table, table_at, table_of, text_at, walk
 
 #: The SASL mechanism of each type of ``authentication``.
@@ -44,8 +45,6 @@ _WORKER_NAMES: Final = (
     ("offsetStorageTopic", "offset.storage.topic", "-offsets"),
     ("statusStorageTopic", "status.storage.topic", "-status"),
 )
-
-_AUTHORITY: Final = "-cluster-ca-cert"
 
 #: Matches ``main-kafka-bootstrap.prod.svc:9093``. The groups are the cluster, the optional namespace and the port.
 _BOOTSTRAP: Final = re.compile(r"([\w-]+)-kafka-bootstrap(?:\.([\w-]+)(?:\.svc(?:\.cluster\.local)?)?)?:(\d+)")
@@ -123,6 +122,30 @@ def login_refusals(spec: Table) -> Iterator[Refusal]:
                 yield missing(authentication.at["type"], f"authentication.{field}")
 
 
+def trusted_secrets(owner: KubernetesObject, client: Table) -> dict[str, tuple[tuple[str, ...], Location]]:
+    """Return `Service.trusted_secrets` for one client. It is empty without TLS, or if the client may trust more."""
+    tls = client.get("tls")
+    if not isinstance(tls, Table) or not is_final(owner) or tls.keys() - {"trustedCertificates"}:
+        return {}
+    paths = (path for path, _ in walk(owner.body.get("spec")))
+    if any("ssl.truststore" in str(key) for path in paths for key in path):
+        return {}
+    entries = tls.get("trustedCertificates") or []
+    if not isinstance(entries, list):
+        return {}
+    secrets = [secret for entry in entries if (secret := stated(table_at(entry), "secretName"))]
+    if len(secrets) < len(entries) or any(is_placeholder(secret.value) for secret in secrets):
+        return {}
+    # Without a list, Java uses its own trust store. An image, an option or a variable can replace that.
+    spec = table_at(owner.body, "spec")
+    may_replace_store = "image" in spec or table_at(spec, "template", "connectContainer").get("env")
+    if not secrets and (may_replace_store or table_at(spec, "jvmOptions").get("javaSystemProperties")):
+        return {}
+    at = secrets[0] if secrets else client.at["tls"]
+    trusted = tuple(secret.value for secret in secrets), at.location
+    return dict.fromkeys(text_at(client, "bootstrapServers").replace(",", " ").split(), trusted)
+
+
 def certificate_problems(cluster: KubernetesCluster, owner: KubernetesObject, client: Table) -> Iterator[Problem]:
     """Yield the faults of one `client` of `owner`, such as the source of a mirror."""
     servers = text_at(client, "bootstrapServers")
@@ -135,11 +158,13 @@ def certificate_problems(cluster: KubernetesCluster, owner: KubernetesObject, cl
         return
     name = kafka.name.value
     trusted = [entry.get("secretName") for entry in tables_at(table_at(client, "tls"), "trustedCertificates")]
-    if len(trusted) == 1 and isinstance(secret := trusted[0], Scalar) and secret.value.endswith(_AUTHORITY):
-        other = cluster.find("Kafka", secret.value.removesuffix(_AUTHORITY), owner.namespace)
+    if len(trusted) == 1 and isinstance(secret := trusted[0], Scalar) and secret.value.endswith(CLUSTER_AUTHORITY):
+        other = cluster.find("Kafka", secret.value.removesuffix(CLUSTER_AUTHORITY), owner.namespace)
         if other is not None and _have_own_authorities(kafka, other, "clusterCa"):
             message = phrase("authority-of-other-cluster", cluster=name, other=other.name.value)
-            advice = f"trust the authority that signs the brokers of `{name}`, by default in `{name}{_AUTHORITY}`"
+            advice = (
+                f"trust the authority that signs the brokers of `{name}`, by default in `{name}{CLUSTER_AUTHORITY}`"
+            )
             yield _problem(secret, message, advice, other)
     secret = table_at(client, "authentication", "certificateAndKey").get("secretName")
     if isinstance(secret, Scalar) and text_at(listener, "authentication", "type") == "tls":

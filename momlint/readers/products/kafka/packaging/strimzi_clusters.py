@@ -16,7 +16,7 @@ from momlint.base.versions import CURRENT, Version, parse_version
 from momlint.model.facts.stores import Coordinator, DataFolder, Racks, Store, StoreSetting, majority
 from momlint.readers.formats.containers import MAX_NAMED_REPLICAS
 from momlint.readers.formats.kubernetes.addresses.claims import addresses_in
-from momlint.readers.formats.kubernetes.admission.refusals import switch_at
+from momlint.readers.formats.kubernetes.admission.refusals import is_final, switch_at
 from momlint.readers.formats.kubernetes.model.cluster import Budget, Pod, PodSet, doubt_about
 from momlint.readers.formats.kubernetes.model.mappings import build, pick, section
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, labels, number
@@ -25,8 +25,10 @@ from momlint.readers.formats.kubernetes.placement.budgets import generated_budge
 from momlint.readers.products.kafka.model.acls import Authoriser, is_unknown
 from momlint.readers.products.kafka.model.declared import DeclaredCluster, DeclaredListener, DeclaredMember
 from momlint.readers.products.kafka.packaging.strimzi_fields import (
+    CLUSTER_AUTHORITY,
     CLUSTER_LABEL,
     annotation,
+    paused_by,
     settings_in,
     stated,
     tables_at,
@@ -106,7 +108,7 @@ def pod_of(kafka: KubernetesObject, node_pools: Sequence[KubernetesObject]) -> P
         uses_zookeeper or any(member.is_controller for member in members)
     )
     settings = settings_in(spec) if kafka.is_exact else None
-    listeners = [*_listeners(spec)]
+    listeners = [*_listeners(spec, _generated_authority(kafka))]
     addresses = sorted(addresses_in(spec.get("listeners")))
     secret_prefix = text_at(kafka.body, "spec", "entityOperator", "userOperator", "secretPrefix")
     declared = DeclaredCluster(
@@ -138,6 +140,7 @@ def pod_of(kafka: KubernetesObject, node_pools: Sequence[KubernetesObject]) -> P
         hosts=[f"{member.name.value}.{name}-kafka-brokers" for member in members],
         addresses=addresses,
         declared=declared,
+        paused_at=paused_by(kafka),
         pod_sets=partial(pod_sets, kafka, node_pools, declared),
     )
 
@@ -231,11 +234,20 @@ def _zookeeper_store(kafka: KubernetesObject) -> Store | None:
     return Store("ZooKeeper", "metadata", location, copies=count, needs=majority(count), copies_setting=setting)
 
 
-def _listeners(spec: Table) -> Iterator[DeclaredListener]:
+def _generated_authority(kafka: KubernetesObject) -> str:
+    """Return the Secret of the cluster's authority, or an empty string if the owner may supply that authority."""
+    is_generated = text_at(kafka.body, "spec", "clusterCa", "generateCertificateAuthority") in ("", "true")
+    has_other_issuer = bool(text_at(kafka.body, "spec", "clusterCa", "type"))
+    return kafka.name.value + CLUSTER_AUTHORITY if is_generated and is_final(kafka) and not has_other_issuer else ""
+
+
+def _listeners(spec: Table, authority: str) -> Iterator[DeclaredListener]:
     for listener in tables_at(spec, "listeners"):
         name, port = stated(listener, "name"), number(text_at(listener, "port"))
         if name and port:
             login_at = stated(table_at(listener, "authentication"), "type")
+            alternatives = walk(table_at(listener, "configuration", "bootstrap").get("alternativeNames"))
+            has_own_certificate = "brokerCertChainAndKey" in table_at(listener, "configuration")
             yield DeclaredListener(
                 name,
                 port,
@@ -244,6 +256,8 @@ def _listeners(spec: Table) -> Iterator[DeclaredListener]:
                 authentication_at=login_at,
                 is_internal=_is_internal(listener),
                 outer_names=frozenset(addresses_in(listener)),
+                alternative_name=next((value for _, value in alternatives), None),
+                authority_secret=authority if switch_at(listener, "tls") and not has_own_certificate else "",
             )
     fixed = table_at(spec, "listeners")
     for key, fixed_port in _FIXED_PORTS.items():

@@ -9,7 +9,7 @@ from momlint.readers.formats.containers import ApiRequest
 from momlint.readers.formats.kubernetes.model.mappings import build
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, unknown
 from momlint.readers.products.kafka.model.declared import SECRETS, USERS, DeclaredTopic, topic_request, unread_configs
-from momlint.readers.products.kafka.packaging.strimzi_fields import annotation, settings_in, stated
+from momlint.readers.products.kafka.packaging.strimzi_fields import annotation, paused_by, settings_in, stated
 from momlint.source.values import Scalar, table_at, text_at
 
 
@@ -18,7 +18,7 @@ def topic_requests(resources: Sequence[KubernetesObject]) -> Iterator[ApiRequest
     uses = Counter(_topic_name(resource).value for resource in resources if is_applied(resource))
     for resource in resources:
         spec, name = table_at(resource.body, "spec"), _topic_name(resource)
-        configs = settings_in(spec)
+        configs, annotations = settings_in(spec), table_at(resource.body, "metadata", "annotations")
         if configs is None:
             configs = unread_configs(unknown(spec.at["config"], "config"))
         topic = DeclaredTopic(
@@ -27,7 +27,8 @@ def topic_requests(resources: Sequence[KubernetesObject]) -> Iterator[ApiRequest
             stated(spec, "replicas"),
             configs=configs,
             declared_by=name.with_value(resource.kind),
-            retired_by=name if annotation(resource, "managed") == "false" else None,
+            retired_by=annotations.at["strimzi.io/managed"] if annotation(resource, "managed") == "false" else None,
+            paused_by=paused_by(resource),
         )
         is_certain = resource.is_exact and is_applied(resource) and uses[name.value] == 1
         yield topic_request(topic, "PUT", is_certain=is_certain)
@@ -39,10 +40,15 @@ def user_request(user: KubernetesObject) -> ApiRequest:
     authorization = table_at(spec, "authorization")
     login = stated(table_at(spec, "authentication"), "type") or ""
     body = build(
-        name, declared_by=user.kind, authentication=login, namespace=_namespace(user), acls=authorization.get("acls")
+        name,
+        declared_by=user.kind,
+        authentication=login,
+        namespace=_namespace(user),
+        acls=authorization.get("acls"),
+        paused_by=paused_by(user),
     )
     is_simple = not spec.get("authorization") or text_at(authorization, "type") == "simple"
-    is_certain = user.is_exact and is_simple and annotation(user, "pause-reconciliation") != "true"
+    is_certain = user.is_exact and is_simple and paused_by(user) is None
     return ApiRequest("PUT", (name.with_value(USERS), name), body, name, is_certain=is_certain)
 
 
@@ -60,7 +66,7 @@ def _topic_name(resource: KubernetesObject) -> Scalar:
 
 def is_applied(topic: KubernetesObject) -> bool:
     """Return whether the Topic Operator acts on a topic."""
-    is_left_alone = annotation(topic, "managed") == "false" or annotation(topic, "pause-reconciliation") == "true"
+    is_left_alone = annotation(topic, "managed") == "false" or paused_by(topic) is not None
     return bool(table_at(topic.body, "spec")) and not is_left_alone
 
 

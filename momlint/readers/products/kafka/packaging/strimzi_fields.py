@@ -6,12 +6,15 @@ from collections.abc import Iterator
 from typing import Final
 
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, unknown
-from momlint.source.values import Scalar, Table, text_at
+from momlint.source.values import Scalar, Table, table_at, text_at
 
 GROUP: Final = "kafka.strimzi.io/"
 CATALOGUE: Final = "strimzi"
 ACCESS_GROUP: Final = "access.strimzi.io/"
 CLUSTER_LABEL: Final = "strimzi.io/cluster"
+#: The endings of the Secrets whose authorities sign the certificates of a cluster's brokers, and those of its users.
+CLUSTER_AUTHORITY: Final = "-cluster-ca-cert"
+CLIENTS_AUTHORITY: Final = "-clients-ca-cert"
 
 
 def cluster_name(resource: KubernetesObject) -> str:
@@ -30,6 +33,12 @@ def references(resource: KubernetesObject) -> Iterator[tuple[str, str]]:
 def annotation(resource: KubernetesObject, name: str) -> str:
     """Return one of Strimzi's annotations, or an empty string."""
     return text_at(resource.body, "metadata", "annotations", f"strimzi.io/{name}")
+
+
+def paused_by(resource: KubernetesObject) -> Scalar | None:
+    """Return the annotation with which the operators neither create nor update a resource."""
+    value = stated(table_at(resource.body, "metadata", "annotations"), "strimzi.io/pause-reconciliation")
+    return value if value and value.value.lower() == "true" else None
 
 
 def tables_at(table: Table, key: str) -> list[Table]:

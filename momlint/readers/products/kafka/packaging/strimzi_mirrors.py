@@ -28,9 +28,10 @@ from momlint.readers.products.kafka.packaging.strimzi_clients import (
     client_settings,
     login_refusals,
     message_limit,
+    trusted_secrets,
     worker_settings,
 )
-from momlint.readers.products.kafka.packaging.strimzi_fields import CATALOGUE, GROUP
+from momlint.readers.products.kafka.packaging.strimzi_fields import CATALOGUE, GROUP, paused_by
 from momlint.readers.products.kafka.packaging.strimzi_versions import version_refusals
 from momlint.source.gaps import as_fault
 from momlint.source.placeholders import unknown_names
@@ -103,6 +104,7 @@ def _worker(resource: KubernetesObject, spec: Table) -> Pod:
         zones = pinned_zones(table_at(spec, "template", "pod"))
         if zones and is_final(resource) and not is_placeholder(zones.value):
             pod.worker_zones = tuple(zones.value.split(", ")), zones.location
+    pod.paused_at = paused_by(resource)
     pod.environment[NAMESPACE] = resource.name.with_value(resource.namespace)
     return pod
 
@@ -112,6 +114,7 @@ def _connector(resource: KubernetesObject, cluster: KubernetesCluster) -> Pod:
     connect = cluster.find("KafkaConnect", _connect_name(resource), resource.namespace)
     worker = Table() if connect is None else connect.spec
     pod = _worker(resource, worker)
+    pod.paused_at = pod.paused_at or (paused_by(connect) if connect else None)
     if servers := worker.table("config").scalar("producer.bootstrap.servers") or worker.scalar("bootstrapServers"):
         pod.environment["CONNECT_BOOTSTRAP_SERVERS"] = servers
     if class_ := resource.spec.scalar("class"):
@@ -142,6 +145,7 @@ def _mirror(mirror: Table, pod: Pod, cluster: KubernetesCluster) -> Iterator[Api
     for end, client in (("source", source), ("target", target)):
         wrong = certificate_problems(cluster, pod.owner, client)
         pod.problems += [problem for problem in wrong if problem not in pod.problems]
+        pod.trusted_secrets |= trusted_secrets(pod.owner, client)
         settings.append(_end(end, client, pod, cluster))
     ends = overlaid(*settings)
     config = overlaid(ends, connector.table("config"), table_of(**fields))
