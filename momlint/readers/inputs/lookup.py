@@ -27,7 +27,7 @@ from momlint.model.topology.load import LoadedTopology, Reject, section_place
 from momlint.model.topology.requirements.dividing import written_names
 from momlint.model.topology.validation.validate import ValidatedDocument
 from momlint.model.units import DeclaredHosts, DeployedClient, Deployment, DocumentRef, Package
-from momlint.model.written_files import BASES
+from momlint.model.written_files import BASES, OVERLAYS
 from momlint.readers.inputs.deployment import parts_of
 from momlint.readers.inputs.discovery.discover import discover
 from momlint.readers.inputs.grouping import deployments_named, deployments_to_describe
@@ -78,7 +78,8 @@ def written_to(document: DocumentRef, folder: str, workspace: Workspace, *, has_
     workspace = workspace_of(document.file, workspace).searching(folder)
     found = deployments_at(folder, workspace, hosts_for_clients(loaded.checked))
     files = [file for deployment in found for file in deployment.files]
-    if has_overlays and found and len(set(files)) == len(files):
+    are_overlays = all(is_within(file, join(folder, OVERLAYS)) for each in found for file in each.main_files)
+    if has_overlays and found and are_overlays and len(set(files)) == len(files):
         # Environments share their bases. So these are the sites of one environment, even if an address is wrong.
         found = [_with_written_addresses(reduce(_merged, found), folder, loaded, workspace)]
     try:

@@ -85,11 +85,12 @@ def test_owners_and_descriptions_divide_no_class():
     [
         ({"name": "shop.Orders"}, "shop.Orders", ("team-11",)),
         ({"team": ""}, "shop.t11", ()),
+        ({"team": "\u200b"}, "shop.t11", ()),
         ({"team": "nobody"}, "shop.t11", ("nobody",)),
         ({"about": "Orders"}, "shop.t11", ("team-11",)),
         ({"keep": "31d"}, "shop.t11", ("team-11",)),
     ],
-    ids=["name", "no owner", "owner", "description", "config"],
+    ids=["name", "no owner", "invisible owner", "owner", "description", "config"],
 )
 @pytest.mark.parametrize("entries", [REQUIRED, DEFINED], ids=["required", "only defined"])
 @pytest.mark.sample(5)
