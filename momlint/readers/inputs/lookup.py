@@ -81,7 +81,9 @@ def written_to(document: DocumentRef, folder: str, workspace: Workspace, *, has_
     are_overlays = all(is_within(file, join(folder, OVERLAYS)) for each in found for file in each.main_files)
     if has_overlays and found and are_overlays and len(set(files)) == len(files):
         # Environments share their bases. So these are the sites of one environment, even if an address is wrong.
-        found = [_with_written_addresses(reduce(_merged, found), folder, loaded, workspace)]
+        merged = reduce(_merged, found)
+        if (resolved := _with_written_addresses(merged, folder, loaded, workspace)) != merged:
+            found = [resolved]
     try:
         deployments = [_selected(found, loaded, workspace)]
     except _NotFound:

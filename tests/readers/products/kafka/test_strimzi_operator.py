@@ -252,6 +252,15 @@ def test_a_written_folder_has_all_users_and_listeners(file, old, new):
         assert_one(report, "MOM855 error", new)
 
 
+def test_an_overlay_that_dials_an_unknown_name_is_no_error():
+    write({"topology.yaml": DESIGN.replace("deployment: .\ndesign: true\n", "")})
+    assert run("render", "topology.yaml", "--to", "strimzi", "-o", "deploy")[0] == 0
+    patch = "[{op: replace, path: /spec/mirrors/0/source/bootstrapServers, value: lb.example.com:9094}]"
+    overlay = Path("deploy/overlays/west/kustomization.yaml")
+    overlay.write_text(f"{overlay.read_text()}  - {{target: {{kind: KafkaMirrorMaker2}}, patch: '{patch}'}}\n")
+    assert {code.split()[1] for code in codes(check())} == {"note"}
+
+
 def test_a_written_folder_has_the_zones_of_its_design():
     write({"topology.yaml": DESIGN.replace("deployment: .\ndesign: true\n", "")})
     assert run("render", "topology.yaml", "--to", "strimzi", "-o", "deploy")[0] == 0
