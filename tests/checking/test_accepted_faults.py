@@ -88,6 +88,7 @@ def test_a_finding_with_fewer_faults_stays_hidden(rule: str) -> None:
     assert new_faults(with_entries(rule, [("payments", "west", "pond")])) == []
 
 
+@pytest.mark.slow
 def test_one_fault_cannot_replace_another() -> None:
     record(with_entries("bridged MOM803", [AUDIT, ("payments", "east", "lake")]))
     (finding,) = new_faults(with_entries("bridged MOM803", [AUDIT, ("payments", "west", "lake")]))
@@ -123,7 +124,7 @@ SHARED_BY_SHOPS = {
 }
 
 
-@pytest.mark.every_case
+@pytest.mark.slow
 @pytest.mark.parametrize("case", SHARED_BY_SHOPS)
 def test_another_route_is_new_although_the_count_stays_equal(case: str) -> None:
     code, routing, keys, failures = SHARED_BY_SHOPS[case]
@@ -165,6 +166,7 @@ topics:
 RULE = "{code: ACME1, id: no-hub, title: No hub, check: stays-within, with: {brokers: {names: [a, b, c, d, lake]}}}"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("code", "text"), [("MOM510", BEYOND_AN_UPLINK), ("MOM820", EMPTY_STANDBY), ("ACME1", CONFINED)]
 )
@@ -188,7 +190,7 @@ def with_filters(filters: str, prefix: str = "") -> str:
     return text + f'  "plant/#": {{publishers: [east], subscribers: [lake], arrives_as: "{prefix}plant/#"}}\n'
 
 
-@pytest.mark.every_case
+@pytest.mark.slow
 @pytest.mark.parametrize("prefix", ["", "east/"])
 @pytest.mark.parametrize(
     ("before", "after", "lost"),
@@ -223,6 +225,7 @@ topics:
 """
 
 
+@pytest.mark.slow
 def test_a_topic_that_is_lost_under_one_prefix_is_new_under_another() -> None:
     record(TWO_PREFIXES.format(filters="east/plant/alarms, east/plant/orders, west/plant/orders"))
     (finding,) = new_faults(TWO_PREFIXES.format(filters="east/plant/orders, west/plant/orders"))
@@ -243,6 +246,7 @@ def test_an_entry_that_counts_its_routes_is_compared_with_the_count_of_the_findi
     assert {finding.code for finding in new_faults(text(publishers="a, b, c"))} == {"MOM819"}
 
 
+@pytest.mark.slow
 def test_an_entry_without_faults_hides_whatever_has_its_key() -> None:
     record(with_entries("bridged MOM803", [AUDIT]))
     document = json.loads(BASELINE.read_text())
@@ -253,6 +257,7 @@ def test_an_entry_without_faults_hides_whatever_has_its_key() -> None:
     assert new_faults(with_entries("bridged MOM803", FURTHER["topic"])) == []
 
 
+@pytest.mark.slow
 def test_a_topic_that_only_a_scenario_loses_at_the_same_link_is_new() -> None:
     text = with_entries("bridged MOM803", [AUDIT, ("payments", "west", "pond")])
     text = text.replace("topics:\n", "  - {id: direct, from: west, to: pond}\ntopics:\n")
@@ -313,7 +318,7 @@ def test_the_search_goes_on_after_a_suppressed_loop(second: str) -> None:
     assert "MOM109" not in {finding.code for finding in findings}
 
 
-@pytest.mark.every_case
+@pytest.mark.slow
 @pytest.mark.parametrize("second", SECOND_LOOPS)
 def test_the_search_goes_on_after_a_loop_in_the_baseline(second: str) -> None:
     further, entries = SECOND_LOOPS[second]

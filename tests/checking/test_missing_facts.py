@@ -143,6 +143,7 @@ def test_a_standby_needs_a_label_too(kind, spare, code):
     expect(KINDS[kind] + text, code)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(8))
 @pytest.mark.sample(3)
 def test_the_links_of_routed_paths_agree_with_a_plain_search(seed):

@@ -268,6 +268,7 @@ def test_json_keeps_every_finding_at_its_location_and_links_it_to_its_cause():
     assert render("concise", report).text.count("MOM502") == 4
 
 
+@pytest.mark.slow
 def test_a_hidden_finding_stays_hidden(run):
     break_file(*MISTAKES["a narrow selector"])
     assert run("baseline", "write", "topology.yaml", "--output", "known.json").code == 0
@@ -283,6 +284,7 @@ def test_a_selection_of_rules_does_not_make_an_edit_look_safe():
     assert "every requirement" not in render("text", report).text
 
 
+@pytest.mark.slow
 def test_a_large_estate_is_read_in_full_only_once_more(monkeypatch):
     sizes = []
     read = search.EditChecks._read
@@ -305,6 +307,7 @@ def commit(files):
         subprocess.run(["git", *words], check=True)
 
 
+@pytest.mark.slow
 def test_with_a_base_the_one_harmful_edit_of_several_is_annotated():
     commit({"topology.yaml": SHOPS})
     edited = SHOPS.replace("latency_ms: 1}", "latency_ms: 2}").replace("latency_ms: 9", "latency_ms: 27")
@@ -315,6 +318,7 @@ def test_with_a_base_the_one_harmful_edit_of_several_is_annotated():
     assert only_cause(report).help == f"change `27` back to `9`; every requirement then holds; or {plain}"
 
 
+@pytest.mark.slow
 def test_with_a_base_an_edited_row_shows_no_unused_cell_of_either_version():
     commit(DEPOTS)
     break_file(DEPOTS, "north,4,marker-two", "north,19,marker-new", "depots.csv")
@@ -323,6 +327,7 @@ def test_with_a_base_an_edited_row_shows_no_unused_cell_of_either_version():
     assert "marker" not in render("text", report).text + render("json", report).text
 
 
+@pytest.mark.slow
 def test_with_a_base_a_new_requirement_keeps_its_own_advice():
     commit({"topology.yaml": TWO_WAYS})
     write({"topology.yaml": TWO_WAYS + '  "alarms/#": {publishers: [mill], subscribers: [office]}\n'})
@@ -332,6 +337,7 @@ def test_with_a_base_a_new_requirement_keeps_its_own_advice():
     assert "remove what" not in render("text", report).text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mistake", ["a narrow selector", "a one-way link", "a reversed link", "no prefix"])
 def test_fix_makes_the_advised_edit(mistake, run):
     break_file(*MISTAKES[mistake])

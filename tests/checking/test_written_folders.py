@@ -49,6 +49,7 @@ def forget_the_digest():
     LIST.write_text(json.dumps(listed))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "arguments", [(), ("topology.yaml",), ("deploy",), ("--changed", "topology.yaml"), ("--changed", BRIDGE)]
 )
@@ -61,6 +62,7 @@ def test_an_edited_file_fails_without_any_key(run, arguments):
     assert (code, rule, file) == (1, "MOM855", BRIDGE)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("folder", ["out/prod", ".written", "designs/deploy"])
 def test_a_named_design_finds_its_folder(run, folder):
     Path("designs").mkdir()
@@ -71,6 +73,7 @@ def test_a_named_design_finds_its_folder(run, folder):
     assert [file for _, file, _ in check(run, "designs/shops.yaml")[1]] == [f"{folder}/shop-1/mosquitto.conf"]
 
 
+@pytest.mark.slow
 def test_each_folder_is_compared_beside_a_deployment(run):
     render(run, shops(more=KEYS))
     render(run, folder="staging")
@@ -79,6 +82,7 @@ def test_each_folder_is_compared_beside_a_deployment(run):
     assert [file for _, file, _ in check(run)[1]] == ["staging/shop-2/mosquitto.conf"]
 
 
+@pytest.mark.slow
 def test_the_list_chooses_among_several_documents(run):
     Path("topology.yaml").write_text(shops(more="name: first\n---\n") + shops(3, more="name: second\n"))
     render(run, None, "--topology", "second")
@@ -89,6 +93,7 @@ def test_the_list_chooses_among_several_documents(run):
     assert "--topology second`" in run("check").out
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("keys", ["", KEYS], ids=["no keys", "keys"])
 @pytest.mark.parametrize("has_digest", [True, False])
 @pytest.mark.sample(2)
@@ -113,6 +118,7 @@ def test_an_edited_file_of_an_earlier_list_is_no_changed_design(run):
     assert [file for _, file, _ in check(run)[1]] == [BRIDGE]
 
 
+@pytest.mark.slow
 def test_the_form_of_a_design_is_no_change(run):
     render(run, shops())
     first, *others = shops(more=KEYS).replace('"sales/#"', "'sales/#'").splitlines()
@@ -171,6 +177,7 @@ def test_a_list_names_no_design_above_the_work_tree(run, monkeypatch):
     assert [rule for rule, _, _ in check(run)[1]] == ["MOM856"]
 
 
+@pytest.mark.slow
 def test_an_excluded_or_removed_folder_is_not_compared(run):
     render(run, shops())
     edit("topology.yaml", "1..2", "1..3")
@@ -201,6 +208,7 @@ def test_a_change_that_breaks_a_written_design_is_reported_at_its_line(run):
     assert "the change causes this" in output
 
 
+@pytest.mark.slow
 def test_a_change_that_deletes_the_list_drops_the_comparison(run):
     render(run, shops())
     commit_the_base()

@@ -134,6 +134,7 @@ def test_each_entry_has_the_failures_that_not_all_survive() -> None:
     ]
 
 
+@pytest.mark.slow
 def test_many_entries_are_grouped_by_service_level_and_verbose_lists_them() -> None:
     entries = [f"  t{number}: {{publishers: [till], subscribers: [office]}}\n" for number in range(1200)]
     entries += [f"  u{number}: {{publishers: [till], subscribers: [office], tolerate: none}}\n" for number in range(2)]

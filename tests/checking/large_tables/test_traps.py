@@ -51,6 +51,7 @@ def codes(report):
     return {finding.code for finding in report.findings if finding.severity != "note"}
 
 
+@pytest.mark.slow
 def test_counts_are_multiplied_and_a_written_entry_counts_once():
     write_estate(
         [f"t{number},a,b,c,std" for number in range(5)],
@@ -63,6 +64,7 @@ def test_counts_are_multiplied_and_a_written_entry_counts_once():
     assert list(report.proof.claims.values()) == [5]
 
 
+@pytest.mark.slow
 def test_never_applies_in_the_failures_of_every_level():
     write_estate(
         ["s/secret,a,a,c,std", "core,a,b,,gold"],
@@ -75,6 +77,7 @@ def test_never_applies_in_the_failures_of_every_level():
     assert "MOM819" in codes(by_class("failed"))
 
 
+@pytest.mark.slow
 def test_a_wide_arrival_name_meets_the_other_stem():
     # `eu.orders` reaches `b` twice, and only the subscription `*.orders` gets it there.
     topics = ["one,c,b,,std", "two,c,a,,std", "orders,a,b,,std", "eu.orders,c,a,,std"]
@@ -85,11 +88,13 @@ def test_a_wide_arrival_name_meets_the_other_stem():
     assert "MOM804" in codes(by_class(expected))
 
 
+@pytest.mark.slow
 def test_a_misspelt_never_is_compared_with_the_filters_of_other_stems():
     write_estate(["plant.alarm,a,a,b,std", "plant.other,a,a,b,std"], ["a,b,plant.alarms"])
     assert ("MOM834", "topics.csv", 6) in located(by_class("failed"))
 
 
+@pytest.mark.slow
 def test_an_alias_inside_a_stem_makes_another_class():
     names = "orders.all.t1", "orders.b.t2"
     write_estate(
@@ -101,6 +106,7 @@ def test_an_alias_inside_a_stem_makes_another_class():
     assert [entry.line for entry in by_class("failed", 100).verdict.requirements if entry.state == "fails"] == [7]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["t.replica", "__t", "mm2-t.internal", "private.t"])
 def test_a_hidden_or_written_exclusion_makes_another_class(name):
     filters = '{filter: "private.*", deny: true}, "{name}"' if name == "private.t" else '"{name}"'
@@ -108,23 +114,27 @@ def test_a_hidden_or_written_exclusion_makes_another_class(name):
     assert [entry.line for entry in by_class("failed", 100).verdict.requirements if entry.state == "fails"] == [6]
 
 
+@pytest.mark.slow
 def test_a_link_forwards_nothing_more_in_a_slice_without_its_rows():
     filters = '{filter: "private.*", deny: true}, "{name}"'
     write_estate(["secret,a,b,c,std", "public,a,c,,std"], ["a,b,secret", "a,c,public"], filters=filters)
     by_class("proved")
 
 
+@pytest.mark.slow
 def test_a_slice_of_listed_names_does_not_check_their_duplicates():
     allow = [f"{ends},{name}" for name in ("old1", "old2") for ends in ("a,b", "a,c", "c,b")]
     write_estate(allow=allow)
     assert codes(by_class("proved")) == {"MOM805"}
 
 
+@pytest.mark.slow
 def test_a_listed_name_without_a_topic_can_loop():
     write_estate(["back,b,a,,std"], ["b,a,back", "a,b,debug", "b,a,debug"])
     assert "MOM801" in codes(by_class("not-proved"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("topics", "expected"), [(["logs.web,a,b,,std"], set()), ([], {"MOM805"})])
 def test_a_written_filter_is_unused_only_if_every_slice_says_so(topics, expected):
     write_estate([*topics, "t,a,b,c,std"], ["a,b,t"], filters='"{name}", "logs.*"')
@@ -151,6 +161,7 @@ def test_parallel_federation_links_are_compared_in_every_class():
     assert "MOM206" in codes(by_class("failed"))
 
 
+@pytest.mark.slow
 def test_each_topic_of_a_failing_class_gets_its_own_finding():
     write_estate([f"t{number},a,c,,std" for number in range(3)])
     report = by_class("failed", 100)
@@ -158,6 +169,7 @@ def test_each_topic_of_a_failing_class_gets_its_own_finding():
     assert located(report) == located(check_file())
 
 
+@pytest.mark.slow
 def test_each_leaking_topic_is_named_beside_an_input_error():
     names = [f"t{number}" for number in range(3)]
     write_estate([*(f"{name},a,a,b,std" for name in names), "typo,a,bb,,std"], [f"a,b,{name}" for name in names])
@@ -165,6 +177,7 @@ def test_each_leaking_topic_is_named_beside_an_input_error():
     assert [entry.line for entry in report.verdict.requirements if entry.state == "fails"] == [6, 7, 8]
 
 
+@pytest.mark.slow
 def test_a_written_wildcard_entry_binds_the_listed_names():
     write_estate(allow=["a,b,pii.one", "a,c,first", "a,c,pii.two"], more='  "pii.*": {publishers: [a], never: [c]}\n')
     assert "MOM819" in codes(by_class("failed"))
@@ -212,6 +225,7 @@ def test_a_malformed_row_leaves_the_brokers_of_another_table_declared():
     assert located(check_file(units_per_slice=1)) == [("MOM102", "allow.csv", 6)]
 
 
+@pytest.mark.slow
 def test_a_table_from_a_spreadsheet_keeps_its_lines():
     write_estate()
     rows = [f'plain{number} ;a;b;;std;"two\r\nlines"\r\n;;;;;\r\n' for number in range(6)]
@@ -226,6 +240,7 @@ def test_an_undecodable_name_is_an_error():
     assert ("MOM101", "topics.csv", 6) in located(check_file(units_per_slice=1))
 
 
+@pytest.mark.slow
 def test_an_unused_column_reaches_no_class_and_no_excerpt():
     write_estate()
     rows = [f"plain{number},a,{'c' if number == 2 else 'b'},,std,hidden-{number}" for number in range(6)]
@@ -258,6 +273,7 @@ def test_what_may_relate_topics_gets_the_ordinary_check(estate, reason):
     assert {entry.alike for entry in report.verdict.requirements} == {1}
 
 
+@pytest.mark.slow
 def test_a_repeated_header_stands_for_no_class():
     write_estate()
     rows = ["name,owner", *(f"plain{number},sales" for number in range(4)), "name,owner", "lost,sales", "plain4,sales"]
@@ -267,6 +283,7 @@ def test_a_repeated_header_stands_for_no_class():
     assert [entry.line for entry in by_class("failed").verdict.requirements if entry.state == "fails"] == [7]
 
 
+@pytest.mark.slow
 def test_the_default_exchange_has_a_class_of_its_own():
     names = ["a0", "a1", "a2", *(f"amq.default.jobs{number}" for number in range(3)), "a3"]
     write(
@@ -285,6 +302,7 @@ def test_heartbeats_have_no_class_under_the_identity_policy():
     assert [entry.line for entry in by_class("failed").verdict.requirements if entry.state == "fails"] == [6]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("key", "name"),
     [("pii.*", "PII.customers"), ("plant.alarm.*", "plant.alarms.x"), ("plant.alarm.*", "plant_alarm.x")],
@@ -350,6 +368,7 @@ def write_shared_flow(source):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("units_per_slice", [1, 100])
 def test_a_weak_mirror_stops_the_units_of_other_slices(units_per_slice):
     write_shared_flow("a")
@@ -358,6 +377,7 @@ def test_a_weak_mirror_stops_the_units_of_other_slices(units_per_slice):
     assert [finding.code for finding in report.findings if finding.severity == "error"] == ["MOM504"]
 
 
+@pytest.mark.slow
 def test_a_mirror_that_fails_its_own_tolerate_allows_classes():
     write_shared_flow("a")
     text = Path("topology.yaml").read_text()
@@ -368,6 +388,7 @@ def test_a_mirror_that_fails_its_own_tolerate_allows_classes():
     assert (error.code, "flow" in error.data) == ("MOM504", False)
 
 
+@pytest.mark.slow
 def test_a_weak_mirror_in_another_flow_allows_classes():
     write_shared_flow("c")
     by_class("proved")

@@ -43,12 +43,14 @@ def both_reports():
     return check_file(engine="graph"), by_class
 
 
+@pytest.mark.slow
 def test_the_rows_of_links_that_no_entry_selects_are_counted():
     write_tables(allow=[f"a,c,old{number},off" for number in range(3)], link=f'{GROUPED}, where: {{state: "on"}}')
     for report in both_reports():
         assert (report.verdict.status.value, unselected(report)) == ("proved", ["3 rows of `allow.csv`"])
 
 
+@pytest.mark.slow
 def test_an_unselected_row_counts_once_for_each_topic_of_its_class_and_for_an_anchor():
     rows = ["t0,b,none,x", *(f"u{number},b,none,x" for number in range(4)), "u3,b,none,x"]
     write_tables(topics=rows, topic=f"{TOPIC}, where: {{level: gold}}")
@@ -56,6 +58,7 @@ def test_an_unselected_row_counts_once_for_each_topic_of_its_class_and_for_an_an
         assert unselected(report) == ["6 rows of `topics.csv`"]
 
 
+@pytest.mark.slow
 def test_a_row_without_a_link_is_counted_unless_another_entry_uses_it():
     links = (
         'for_each: links.csv, from: a, to: "{to}", kind: identity}\n  - {for_each: links.csv, from: a, to: "{backup}"'
@@ -66,6 +69,7 @@ def test_a_row_without_a_link_is_counted_unless_another_entry_uses_it():
         assert unselected(report) == ["1 row of `links.csv`"]
 
 
+@pytest.mark.slow
 def test_the_rows_that_except_removes_are_counted():
     brokers = '{a: {}, "{id}": {for_each: sites.csv, except: [c]}}'
     write_tables(allow=["a,c,t0,on", "a,c,t1,on"], brokers=brokers)
@@ -79,6 +83,7 @@ def test_a_topic_that_except_removes_is_counted():
     assert unselected(check_file(engine="graph")) == ["1 row of `topics.csv`"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("row", [",,secret,on", "a,,secret,on", ",b,secret,on"])
 def test_a_filter_below_merged_cells_is_reported(row):
     write_tables(allow=[row])
@@ -92,6 +97,7 @@ def test_a_topic_without_a_mirror_needs_no_link():
     assert "MOM113" not in {code for code, _, _ in located(check_file(engine="graph"))}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("tables", "file"),
     [
@@ -105,6 +111,7 @@ def test_an_error_value_does_not_deselect_a_row(tables, file):
         assert (located(report), report.verdict.status.value) == ([("MOM102", file, 6)], "failed")
 
 
+@pytest.mark.slow
 def test_an_error_value_does_not_matter_if_another_condition_rejects_its_row():
     write_tables(topics=["late,b,#N/A,draft"], topic=f"{TOPIC}, where: {{level: gold, note: x}}")
     for report in both_reports():
@@ -124,6 +131,7 @@ def test_a_row_that_the_loader_loses_ends_the_proof(monkeypatch):
     assert [finding.code for finding in report.findings] == ["MOM902"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rows", [["name,to,level,note"], [",,,only a note"], [f"t0,b,gold,{'y' * 140_000}"]])
 def test_a_repeated_header_and_unused_cells_change_nothing(rows):
     write_tables(topics=rows)

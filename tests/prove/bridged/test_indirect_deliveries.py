@@ -52,6 +52,7 @@ def errors(design):
     return found
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", KINDS)
 def test_a_tolerated_failure_must_keep_every_message(kind):
     subscription, wide, narrow = KINDS[kind]

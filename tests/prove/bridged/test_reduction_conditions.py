@@ -77,6 +77,7 @@ def test_filters_with_one_rest_in_an_signature_match_the_same_endings():
     assert [rest for rest, results in matched.items() if len(results) > 1] == []
 
 
+@pytest.mark.slow
 def test_twins_must_agree_about_the_name_under_which_a_topic_arrives():
     links = [link("cloud", "hub") | {"topics": [{"filter": "a/#", "strip": "a/", "add": "b/"}]}]
     links += [link("hub", edge, "a/#", "b/#") for edge in EDGES[:2]]
@@ -87,6 +88,7 @@ def test_twins_must_agree_about_the_name_under_which_a_topic_arrives():
     assert differences(document) == []
 
 
+@pytest.mark.slow
 def test_a_branch_may_need_a_detour_through_the_core():
     """Only the way through the ring renames the topic, so its failure cuts two leaves of one hub apart."""
     links = [link("edge1", "hub", "a/#"), link("hub", "edge2", "b/#"), link("hub", "top", "a/#", connection="trunk")]
@@ -97,6 +99,7 @@ def test_a_branch_may_need_a_detour_through_the_core():
     assert differences(document) == []
 
 
+@pytest.mark.slow
 def test_a_failure_may_let_a_copy_with_too_many_hops_win_a_race():
     """The way over the standby is the longer one, and the last link admits only the copy with two hops."""
     keys = {"deduplicated": True}
@@ -109,6 +112,7 @@ def test_a_failure_may_let_a_copy_with_too_many_hops_win_a_race():
     assert differences(document) == []
 
 
+@pytest.mark.slow
 def test_each_failure_that_leaks_a_topic_through_another_filter_is_found():
     brokers, links = ["cloud", "hub"], [link("cloud", "hub")]
     for number in range(3):
@@ -218,6 +222,7 @@ def test_a_topic_needs_a_prefix_without_an_empty_level_for_an_signature(topic):
     assert [*map(signatures.Signatures(net).of, requirements_of(net))] == [None]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("direction", [("lab", "hub"), ("hub", "lab")])
 def test_a_sample_keeps_the_clients_that_a_failure_moves(direction):
     links = [{"between": [edge, "hub"]} for edge in [*EDGES, "edge4"]]
@@ -238,6 +243,7 @@ def test_a_reduced_search_gives_a_loop_the_example_of_a_plain_one(filters):
     assert check(document, reduced=True).findings == findings
 
 
+@pytest.mark.slow
 def test_a_colour_exempts_the_routes_whose_chain_passes_its_failed_leaf():
     """No topic passes a leaf that has another neighbour for each. A chain of links does, and that decides."""
     links = [link("cloud", "edge1", "b/#"), link("edge1", "hub", "c/#"), link("edge2", "hub", "c/#")]
@@ -246,6 +252,7 @@ def test_a_colour_exempts_the_routes_whose_chain_passes_its_failed_leaf():
     assert differences(topology(["cloud", "hub", *EDGES[:2]], links, **sections)) == []
 
 
+@pytest.mark.slow
 def test_a_failure_loses_no_renamed_topic_that_only_a_standby_link_would_bring():
     renaming = {"topics": [{"filter": "b/#", "strip": "b/", "add": "a/"}], "alternatives": {"lab": ["cloud"]}}
     links = [link("edge", "hub", "a/#"), link("hub", "cloud", "a/#"), link("edge", "lab") | renaming]

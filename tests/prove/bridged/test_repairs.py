@@ -96,6 +96,7 @@ def test_returns_without_alternatives_has_no_effect():
     assert faults(checked(text)) == [("MOM102", 6)]
 
 
+@pytest.mark.slow
 def test_a_duplicate_needs_one_link_that_has_stayed_and_one_that_a_later_failure_moves():
     text = """\
 momlint: 1
@@ -255,6 +256,7 @@ failures:
         assert checked(text.replace("returns: false", "returns: true")).verdict.status == "proved"
 
 
+@pytest.mark.slow
 def test_two_brokers_stay_independently_although_their_links_share_a_connection():
     text = """\
 momlint: 1

@@ -21,6 +21,7 @@ def test_the_output_says_what_was_written(run):
     assert "Wrote 9 files for 3 Mosquitto brokers and 2 links to `deploy`, and checked them against" in output
 
 
+@pytest.mark.slow
 def test_the_output_has_the_short_verdict_without_the_written_settings(run):
     design = (CHECKOUT / "examples" / "designs" / "mosquitto.yaml").read_text(encoding="utf-8")
     output = render(run, design + "  unprotected: [shop-3]\n").out
@@ -42,6 +43,7 @@ def test_the_printed_command_publishes_to_a_topic_with_subscribers(run, product)
     assert "sales" in command.split()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "design",
     [
@@ -57,6 +59,7 @@ def test_the_design_is_rendered_without_its_deployment(run, design):
     assert contents()["shop-1/mosquitto.conf"] == contents("plain")["shop-1/mosquitto.conf"]
 
 
+@pytest.mark.slow
 def test_a_design_may_have_includes_and_tables(run):
     Path("parts").mkdir()
     Path("parts/shops.csv").write_text("n\n1\n2\n")
@@ -66,6 +69,7 @@ def test_a_design_may_have_includes_and_tables(run):
     assert "and checked them" in render(run, yaml.safe_dump(design)).out
 
 
+@pytest.mark.slow
 def test_several_designs_need_a_name(run):
     design = f"name: east\n{shops()}---\nname: west\n{shops(3)}"
     code, _, error = render(run, design)
@@ -75,6 +79,7 @@ def test_several_designs_need_a_name(run):
     assert yaml.safe_load(contents()["compose.yaml"])["name"].startswith("west-")
 
 
+@pytest.mark.slow
 def test_two_designs_with_the_usual_file_name_share_no_volumes(run):
     render(run, shops(), folder="first")
     render(run, shops(prefix="orders"), folder="second")
@@ -128,6 +133,7 @@ def test_an_external_broker_is_dialled_without_the_login_of_its_address(run):
     assert "sesame-42" not in ran.out + ran.err + str(contents())
 
 
+@pytest.mark.slow
 def test_hosts_names_the_service_of_another_name(run):
     design = shops().replace("hub", "main_hub").replace("  main_hub:\n", "  main_hub: {hosts: [hub]}\n")
     assert "and checked them" in render(run, design).out

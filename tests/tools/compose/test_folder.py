@@ -29,6 +29,7 @@ def test_a_second_run_touches_no_file(run):
     assert (SHOP.stat().st_ino, SHOP.stat().st_mtime_ns) == (stamp.st_ino, stamp.st_mtime_ns)
 
 
+@pytest.mark.slow
 def test_an_added_broker_changes_no_other_brokers_file_or_port(run):
     render(run, shops())
     before = contents()
@@ -63,6 +64,7 @@ def test_an_edited_file_that_must_change_stops_the_run(run):
     assert contents() == before
 
 
+@pytest.mark.slow
 def test_an_edited_file_that_need_not_change_stays(run):
     render(run, shops())
     edit(SHOP)
@@ -80,6 +82,7 @@ def test_a_file_that_momlint_did_not_write_is_never_replaced(run):
     assert contents() == {"compose.yaml": b"services: {}\n"}
 
 
+@pytest.mark.slow
 def test_a_removed_broker_loses_only_its_written_files(run):
     render(run, shops(4))
     edit(SHOP)
@@ -142,6 +145,7 @@ def failing_at(call_number, function, error):
     return call
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("failing_write", [1, 2, 4, 5])
 @pytest.mark.sample(2)
 def test_a_full_disk_leaves_whole_files_and_the_run_can_be_repeated(run, monkeypatch, failing_write):
@@ -162,6 +166,7 @@ def test_a_full_disk_leaves_whole_files_and_the_run_can_be_repeated(run, monkeyp
     assert contents() == new
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("interrupted_rename", [2, 3, 1, 4, 5])
 @pytest.mark.sample(2)
 def test_an_interrupted_run_can_be_followed_by_one_for_another_design(run, monkeypatch, interrupted_rename):
@@ -196,12 +201,14 @@ def test_the_refusal_shows_both_changes_of_one_line(run):
     assert "+ topic sales/# out 1\n       - topic orders/# out 0\n" in error
 
 
+@pytest.mark.slow
 def test_an_edit_of_the_services_belongs_in_the_override_file(run):
     render(run, shops())
     edit(Path("deploy/compose.yaml"))
     assert "move your settings to deploy/compose.override.yaml" in render(run, shops(3)).err
 
 
+@pytest.mark.slow
 def test_a_kept_edit_that_breaks_a_promise_is_an_error_at_its_line(run):
     render(run, shops())
     SHOP.write_text(SHOP.read_text().replace("topic sales/#", "topic sale/#"))
@@ -213,6 +220,7 @@ def test_a_kept_edit_that_breaks_a_promise_is_an_error_at_its_line(run):
     assert "written-files" not in output
 
 
+@pytest.mark.slow
 def test_an_override_that_breaks_a_promise_stops_the_run(run):
     render(run, shops())
     Path("deploy/empty.conf").write_text("listener 1883\n")
@@ -225,6 +233,7 @@ def test_an_override_that_breaks_a_promise_stops_the_run(run):
     assert "your settings in `deploy` break it" in output
 
 
+@pytest.mark.slow
 def test_a_checkout_with_crlf_is_no_edit(run):
     render(run, shops())
     SHOP.write_bytes(SHOP.read_bytes().replace(b"\n", b"\r\n"))
@@ -232,6 +241,7 @@ def test_a_checkout_with_crlf_is_no_edit(run):
     assert b"\r" not in SHOP.read_bytes()
 
 
+@pytest.mark.slow
 def test_a_run_opens_the_files_that_a_checkout_has_closed(run):
     render(run, shops())
     SHOP.chmod(0o600)
@@ -251,6 +261,7 @@ def test_the_folder_of_another_design_is_refused(run, other):
     assert "deploy has the files of the design `east` in topology.yaml" in error
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("file", ["topology.yaml", "renamed.yaml"])
 def test_a_renamed_design_keeps_its_folder_and_its_project(run, file):
     render(run, f"name: east\n{shops()}")
@@ -269,11 +280,13 @@ def test_the_folder_of_another_compose_project_is_refused(run):
     assert "deploy/docker-compose.yml is another Compose project" in error
 
 
+@pytest.mark.slow
 def test_the_folder_may_be_that_of_the_design(run):
     assert render(run, shops(), folder=".").code == 0
     assert "and checked them" in render(run, shops(3), "topology.yaml", folder=".").out
 
 
+@pytest.mark.slow
 def test_an_override_may_mount_a_file_from_outside_the_folder(run):
     render(run, shops())
     shutil.copy(SHOP, "shop.conf")
@@ -303,6 +316,7 @@ def test_an_override_that_compose_refuses_stops_the_run(run, override, code, tex
     assert SHOP.exists()
 
 
+@pytest.mark.slow
 def test_the_error_is_at_the_one_line_of_the_owner_that_breaks_a_promise(run):
     render(run, shops())
     Path("deploy/compose.override.yaml").write_text(

@@ -34,6 +34,7 @@ def services():
     return yaml.safe_load(contents()["compose.yaml"])["services"]
 
 
+@pytest.mark.slow
 def test_a_mirror_is_created_before_its_flow_starts(run):
     written(run, design(ORDERS.replace("}", f", {SAFE}}}"), links=[FLOW], brokers=TWO_CLUSTERS))
     assert created("west") == {"east.orders": "partitions=1 replicas=3 min.insync.replicas=2"}
@@ -42,6 +43,7 @@ def test_a_mirror_is_created_before_its_flow_starts(run):
     assert [*services()["mirror-east-to-west"]["depends_on"]] == ["east-topics", "west-topics"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("tolerate", "replicas"), [(", tolerate: {brokers: 1}", 2), ("", 1)])
 def test_a_mirror_without_numbers_cannot_stop_a_flow_that_must_survive(run, tolerate, replicas):
     orders = ORDERS.replace("}", f", {SAFE}{tolerate}}}")
@@ -53,6 +55,7 @@ def test_a_mirror_without_numbers_cannot_stop_a_flow_that_must_survive(run, tole
     assert any("east.logs" in setting.where.names for setting in settings) == (replicas > 1)
 
 
+@pytest.mark.slow
 def test_a_standby_has_the_topic_of_an_entry_without_subscribers(run):
     cards = "cards: {publishers: [east], never: [north]}"
     failures = "failures: {tolerate: {brokers: 1, among: [east]}, takeover: {east: [west]}}\n"
@@ -73,6 +76,7 @@ def test_roles_decide_the_listeners_and_the_voters(run):
     assert broker["offsets.topic.replication.factor"] == broker["transaction.state.log.min.isr"] == "1"
 
 
+@pytest.mark.slow
 def test_a_cluster_without_members_gets_a_server_for_each_replica(run):
     brokers = '{east: , "west-{n}": {for_each: {n: 1..3}, cluster: west}}'
     written(run, design(ORDERS.replace("}", f", {SAFE}}}"), links=[FLOW], brokers=brokers))
@@ -94,6 +98,7 @@ def test_the_brokers_give_a_wildcard_its_numbers(run):
     assert created("east") == {"tmp": "partitions=1 replicas=1 min.insync.replicas=1"}
 
 
+@pytest.mark.slow
 def test_a_flow_does_not_overwrite_a_planned_retention(run):
     links = ["from: east, to: hub, backlog: {max_age: 9d}", "from: hub, to: west, backlog: {max_age: 20d}"]
     entry = "{publishers: [east], subscribers: [west], arrives_as: hub.east.NAME, durable: true, max_outage: 8d}"
@@ -109,6 +114,7 @@ def test_a_flow_does_not_overwrite_a_planned_retention(run):
     assert "hub->west.sync.topic.configs.enabled" not in properties("mirrors/hub-to-west.properties")
 
 
+@pytest.mark.slow
 def test_parallel_links_with_different_topics_are_one_flow(run):
     links = [
         "id: short, from: east, to: west, topics: [orders], backlog: {max_age: 1d}",
@@ -120,6 +126,7 @@ def test_parallel_links_with_different_topics_are_one_flow(run):
     assert [options.rpartition("=")[2] for options in created("east").values()] == ["86400000", "2592000000"]
 
 
+@pytest.mark.slow
 def test_a_case_insensitive_expression_affects_no_other(run):
     links = [r'from: east, to: west, topics: ["/(?i)log\\.[0-9]+/", orders]']
     written(run, design(ORDERS, links=links))
@@ -141,11 +148,13 @@ def test_an_assumed_link_is_left_out(run):
     assert [*services()] == ["east", "east-topics", "west", "west-topics", "ready"]
 
 
+@pytest.mark.slow
 def test_a_flow_may_continue_an_assumed_link(run):
     links = ["from: east, to: hub, assumed: true", "from: hub, to: west"]
     written(run, design(ORDERS.replace("east.orders", "hub.east.orders"), links=links, brokers="[east, hub, west]"))
 
 
+@pytest.mark.slow
 def test_a_version_selects_the_image_and_its_settings(run):
     written(run, design(ORDERS, links=[FLOW], brokers='{east: {version: "3.9"}, west: }'))
     assert services()["east"]["image"] == "apache/kafka:3.9.0"

@@ -44,6 +44,7 @@ def assert_is_stable(run):
     assert contents() == before
 
 
+@pytest.mark.slow
 def test_a_further_server_is_a_broker_only(run):
     written(run, cluster(1))
     assert "keeps the controller `k1`" in written(run, cluster(3, keys=SAFE))
@@ -73,6 +74,7 @@ def test_a_change_of_servers_that_risks_their_data_is_refused(run, first, second
     assert reason in refusal(run, second)
 
 
+@pytest.mark.slow
 def test_a_broker_without_members_keeps_its_server_as_it_grows_and_shrinks(run):
     for replicas in (1, 4, 1):
         written(
@@ -87,6 +89,7 @@ def test_a_broker_without_members_keeps_its_server_as_it_grows_and_shrinks(run):
     assert setting("east/east-2.properties", "controller.quorum.voters") == "1@east:9093"
 
 
+@pytest.mark.slow
 def test_a_shorter_retention_needs_the_owners_consent(run):
     written(run, backlog("3d"))
     assert "changes the topics `east/orders` and `west/east.orders`" in written(run, backlog("21d"))
@@ -95,6 +98,7 @@ def test_a_shorter_retention_needs_the_owners_consent(run):
     assert created("east")["orders"].endswith(f"retention.ms={20 * DAY}")
 
 
+@pytest.mark.slow
 def test_a_retention_that_the_design_has_lost_goes_back_to_the_default(run):
     written(run, backlog("2h"))
     written(run, backlog(None))
@@ -103,6 +107,7 @@ def test_a_retention_that_the_design_has_lost_goes_back_to_the_default(run):
     assert_is_stable(run)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("max_age", "days"), [("2h", 7), ("30d", 30)])
 @pytest.mark.sample(1)
 def test_a_mirror_whose_flow_stops_copying_retentions_keeps_the_longer_one(run, max_age, days):
@@ -132,6 +137,7 @@ def test_a_topic_that_leaves_a_wildcard_may_exist_already(run, old, new, reason)
     assert reason in refusal(run, design(f"log-a: {{{LOCAL}, {new}}}", brokers=ONE_SERVER))
 
 
+@pytest.mark.slow
 def test_the_job_raises_the_topics_that_others_create(run):
     brokers = '{east: {}, "k{n}": {for_each: {n: 1..3}, cluster: west}}'
     wildcard = (
@@ -153,6 +159,7 @@ def test_the_job_raises_the_topics_that_others_create(run):
     assert [needs("east.unplanned"), needs("replies"), plan_lines("east", "existing")] == [["replicas=2"], [], []]
 
 
+@pytest.mark.slow
 def test_a_narrower_flow_gets_new_tasks_and_loses_its_grant(run):
     grant, stores = "allow link-east-to-west Read,DescribeConfigs topic literal cards", []
     for topics, revoked in (("orders, cards", []), ("orders", [f"revoke {grant}"]), ("orders, cards", [])):
@@ -181,6 +188,7 @@ def test_new_names_for_mirrors_leave_the_copied_records_behind(run, is_durable):
     assert (ran.code, "stay under the old ones" in ran.out) == (is_durable, True)
 
 
+@pytest.mark.slow
 def test_a_shortcut_leaves_the_records_that_wait_on_the_old_route(run):
     entry, brokers = f"orders: {{{TO_WEST}, arrives_as: '*orders'}}", "[east, hub, west]"
     written(run, design(entry, links=[FLOW], brokers=brokers))
@@ -188,6 +196,7 @@ def test_a_shortcut_leaves_the_records_that_wait_on_the_old_route(run):
     assert "`east.orders` through `hub->west`" in refusal(run, design(entry, links=[FLOW], brokers=brokers))
 
 
+@pytest.mark.slow
 def test_only_a_narrower_relay_leaves_records_behind(run):
     def relayed(topic):
         links = ["from: east, to: hub, kind: identity", "from: hub, to: west, kind: identity"]
@@ -235,6 +244,7 @@ def test_a_line_that_the_job_refuses_is_an_error(run, line):
     assert (job.returncode, job.stdout.splitlines()[:-1]) == (1, [line])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("max_age", "findings"), [("21d", []), ("2d", [("topology.yaml", "MOM847", "error")] * 2)])
 @pytest.mark.sample(1)
 def test_a_comparison_knows_what_the_job_applies(run, max_age, findings):

@@ -39,6 +39,7 @@ def ids(broker):
     return lines(f"{broker}/mosquitto.conf", "remote_clientid", "local_clientid")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "link",
     [
@@ -58,6 +59,7 @@ def test_a_durable_link_keeps_its_dialling_end_for_a_new_denial(run):
     assert grants("hub", "shop-to-hub") == ["topic deny pos/card/#", "topic write pos/#"]
 
 
+@pytest.mark.slow
 def test_the_other_end_continues_the_backlog_if_it_must_dial(run):
     link = "from: shop, to: hub, durable: true, topics: [{}]"
     changed(run, design(link.format('"pos/#"'), topics=OUTAGE))
@@ -67,6 +69,7 @@ def test_the_other_end_continues_the_backlog_if_it_must_dial(run):
     assert grants("shop", "local.shop-to-hub") == ["topic deny pos/card/#", "topic read pos/#"]
 
 
+@pytest.mark.slow
 def test_one_bridge_continues_the_backlogs_of_two(run):
     down = 'from: hub, to: shop, topics: ["prices/#"], durable: true'
     topics = f'{SALES}\n  "prices/#": {{publishers: [hub], subscribers: [shop], durable: true}}'
@@ -78,11 +81,13 @@ def test_one_bridge_continues_the_backlogs_of_two(run):
     assert lines("shop/mosquitto.conf", "remote_username") == ["remote_username local.shop-to-hub"]
 
 
+@pytest.mark.slow
 def test_a_backlog_follows_its_link_to_another_receiver(run):
     changed(run, through("hub"), through("spare"))
     assert ids("shop") == ["remote_clientid shop-to-spare", "local_clientid local.shop-to-hub"]
 
 
+@pytest.mark.slow
 def test_a_backlog_relies_on_no_subscription_that_may_not_exist_yet(run):
     """`office` dials `spare` because of the denial, and may never have connected."""
     onward = "from: spare, to: office, topics: ["
@@ -91,12 +96,14 @@ def test_a_backlog_relies_on_no_subscription_that_may_not_exist_yet(run):
     assert "may wait in the session `local.shop-to-hub`" in refused(run, after)
 
 
+@pytest.mark.slow
 def test_a_new_receiver_gets_no_backlog_of_a_removed_one(run):
     before, after = (design(UPLINK, topics=SALES).replace("hub", name) for name in ("hub", "office"))
     changed(run, before, after, arguments=["--allow-loss"])
     assert ids("shop") == ["remote_clientid shop-to-office"]
 
 
+@pytest.mark.slow
 def test_a_new_link_takes_no_session_that_another_has_kept(run):
     other = 'from: shop, to: hub, topics: ["stock/#"], durable: true'
     changed(run, design(UPLINK, topics=SALES), design(other, f"id: sales, {UPLINK}", topics=SALES))
@@ -106,6 +113,7 @@ def test_a_new_link_takes_no_session_that_another_has_kept(run):
     ]
 
 
+@pytest.mark.slow
 def test_a_stranded_backlog_is_refused_and_the_advice_works(run):
     changed(run, through("hub"))
     direct = design(UPLINK.replace("hub", "office"), brokers="[shop, hub, spare, office]")
@@ -130,6 +138,7 @@ def test_a_backlog_cannot_split(run, links):
     assert "may wait in the session `local.shop-to-hub`" in refused(run, design(*parts, topics=SALES))
 
 
+@pytest.mark.slow
 def test_a_route_that_was_always_split_allows_other_changes(run):
     def split(extra):
         onward = 'from: spare, to: hub, durable: true, topics: ["sales/+/#", sales]'
@@ -179,6 +188,7 @@ def test_the_owner_hears_of_an_abandoned_session_at_an_external_broker(run):
     assert "No bridge reads the session `shop-to-hub` at `mq.example.net` any more" in output
 
 
+@pytest.mark.slow
 def test_a_removed_link_loses_its_grants_and_its_broker_keeps_the_database(run):
     before, after = design(UPLINK, topics=SALES), design("from: spare, to: hub")
     changed(run, before, after, arguments=["--allow-loss"])
@@ -196,6 +206,7 @@ def limited(*limits):
     return design(*links, topics=OUTAGE.replace("pos/sales", "t0"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("old", "new"), [(5000, 4000), ("unlimited", 5000)])
 @pytest.mark.sample(1)
 def test_a_smaller_backlog_is_a_loss(run, old, new):
@@ -205,11 +216,13 @@ def test_a_smaller_backlog_is_a_loss(run, old, new):
     assert lines("shop/mosquitto.conf", "max_queued") == [f"max_queued_messages {new}"]
 
 
+@pytest.mark.slow
 def test_the_largest_backlog_of_a_broker_wins(run):
     changed(run, limited(5000, 3000), limited(5000, 2000))
     assert lines("shop/mosquitto.conf", "max_queued") == ["max_queued_messages 5000"]
 
 
+@pytest.mark.slow
 def test_a_limit_that_the_proof_needed_stays(run):
     link = "from: shop, to: hub, topics: [pos/sales], durable: true, backlog: {max_messages: unlimited}"
     changed(run, *(design(link, topics=OUTAGE.replace("1/min", rate)) for rate in ("50/min", "100/min", "1/min")))
@@ -239,6 +252,7 @@ def test_a_durable_folder_of_0_11_takes_two_steps(run, of_0_11, arguments):
     assert lines("hub/acl", "pattern") == []
 
 
+@pytest.mark.slow
 def test_a_loss_for_another_reason_takes_no_second_step(run, of_0_11):
     changed(run, of_0_11)
     smaller = of_0_11.replace("durable: true}", "durable: true, backlog: {max_messages: 100}}")
@@ -262,6 +276,7 @@ def test_an_edited_file_of_0_11_settles_no_session(run, of_0_11):
     assert "only the unedited `shop/mosquitto.conf`" in refused(run, of_0_11)
 
 
+@pytest.mark.slow
 def test_a_narrower_filter_unsubscribes_only_from_a_session_that_the_remote_broker_saves(run):
     link = 'from: shop, to: hub, durable: true, topics: ["{}/#"]'
     topics = '"sales/eu/#": {publishers: [shop], subscribers: [hub], durable: true}'

@@ -65,6 +65,7 @@ def test_only_the_topics_of_a_link_reach_what_it_reads(kind, topics, passed):
     assert {key for key in keys if read in routed("shop", "sales", key)} == passed
 
 
+@pytest.mark.slow
 def test_a_shovel_from_a_cluster_reads_a_predeclared_quorum_queue():
     topics = '"prices.#": {publishers: [hub], subscribers: [shop], replicas: 3}'
     confirmed(design("{from: hub, to: shop, kind: shovel}", topics, HUB, "failures: {tolerate: {zones: 1}}\n"))
@@ -153,6 +154,7 @@ QUORUM = '"arguments": {"x-queue-type": "quorum", "x-quorum-initial-group-size":
 PRICES = f'"name": "prices.eu", "durable": true, "auto_delete": false, {QUORUM}'
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("broker", "old", "new"),
     [
@@ -179,6 +181,7 @@ def test_a_weakened_line_fails_there(broker, old, new):
     assert (broker, line) in {(Path(finding.file).parent.name, finding.span.start.line) for finding in errors}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("file", "old", "name"),
     [
@@ -197,6 +200,7 @@ def test_a_removed_setting_is_listed_again(file, old, name):
     assert name in {setting.name for setting in check(Path.cwd()).verdict.settings}
 
 
+@pytest.mark.slow
 def test_the_queue_of_a_federation_link_soon_gets_a_replica_on_a_late_node():
     """With the default interval, 4 of 16 such queues lacked a replica on five real nodes."""
     confirmed(ESTATE)
@@ -204,6 +208,7 @@ def test_the_queue_of_a_federation_link_soon_gets_a_replica_on_a_late_node():
     assert interval in Path("deploy/hub/rabbitmq.conf").read_text().splitlines()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("queue", "errors"), [("sales", ["MOM504"]), ("sales.us", [])])
 def test_a_classic_queue_stops_the_topics_of_its_binding(queue, errors):
     ends = "publishers: [shop], subscribers: [hub]"
@@ -217,6 +222,7 @@ def test_a_classic_queue_stops_the_topics_of_its_binding(queue, errors):
     assert [finding.code for finding in check(Path.cwd()).findings if finding.severity == "error"] == errors
 
 
+@pytest.mark.slow
 def test_other_names_and_arguments_in_place_of_policies_are_proved():
     confirmed(ESTATE)
     for path in Path("deploy").glob("*/definitions.json"):
@@ -230,6 +236,7 @@ def test_other_names_and_arguments_in_place_of_policies_are_proved():
     assert (report.verdict.status, list(report.findings)) == ("proved", [])
 
 
+@pytest.mark.slow
 def test_each_federated_exchange_has_its_own_limit():
     entry = "{publishers: [shop], subscribers: [hub], durable: true, max_outage: 1h, rate: 1/min}"
     confirmed(design(link("federation", "backlog: {max_age: 1h}"), f'"sales.#": {entry}\n  "stock.#": {entry}'))

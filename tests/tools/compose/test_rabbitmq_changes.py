@@ -330,6 +330,7 @@ def test_added_nodes_join_one_at_a_time_whichever_rendering_runs():
     assert predecessors() == {"hub-5": "hub-3", "hub-1": "hub-5", "hub-2": "hub-1"}
 
 
+@pytest.mark.slow
 def test_a_grown_folder_is_checked_against_its_design(run):
     for numbers in ((1, 2, 3), (1, 2, 3, 4, 5)):
         result = render(run, text_of([link()], brokers=nodes(*numbers)))
