@@ -59,6 +59,7 @@ def random_network(seed):
 
 
 @pytest.mark.parametrize("seed", seeds(10))
+@pytest.mark.sample(4)
 def test_queue_reachability(seed, activemq, findings):
     files = random_network(seed)
     queues = {
@@ -225,6 +226,7 @@ def test_a_late_consumer_of_a_local_virtual_topic_needs_its_queue_everywhere(loc
 
 
 @pytest.mark.parametrize("seed", seeds(6))
+@pytest.mark.sample(3)
 def test_random_composite_topics(seed, activemq, findings):
     draw, files = random.Random(seed), {}
     for name, peer in (("c", ""), "bc", "ab"):

@@ -71,6 +71,7 @@ def agree(files: dict[str, str], folder: Path, topics: tuple[str, ...] = ()) -> 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(7))
+@pytest.mark.sample(4)
 def test_random_overlays(seed: int, tmp_path: Path) -> None:
     agree(random_overlay(seed), tmp_path)
 

@@ -66,6 +66,7 @@ def agree(files: dict[str, str], links: int, folder: Path) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(4))
+@pytest.mark.sample(2)
 def test_random_overlays(seed: int, tmp_path: Path) -> None:
     files, links = random_overlay(seed)
     agree(files, links, tmp_path)

@@ -28,6 +28,7 @@ def test_a_requirement_fails(plane, case):
 
 
 @pytest.mark.parametrize("seed", seeds(8))
+@pytest.mark.sample(3)
 def test_a_random_edit(plane, seed):
     changed = deployment(seed)
     observation = observe_on(plane, changed)
