@@ -129,12 +129,18 @@ def test_check_agrees_with_the_reference_and_the_laws_hold(first):
     assert len(features) > 60
 
 
+#: Few seeds add an undeclared loop. The half that CI runs has three of the four.
+MIXED_SEEDS = [
+    *(pytest.param(seed, marks=pytest.mark.release) for seed in range(20_000, 20_050)),
+    *seeds(50, first=20_050),
+]
+
+
 @pytest.mark.slow
-@pytest.mark.parametrize("first", range(20_000, 20_000 + BLOCK * SCALE, BLOCK))
-def test_check_agrees_with_the_reference_on_outages_clusters_and_undeclared_loops(first):
-    for seed in range(first, first + BLOCK):
-        document = bridged_mixed.generate(seed)
-        assert disagreements(document, check(document, reduced=is_reduced(seed))) == [], seed
+@pytest.mark.parametrize("seed", MIXED_SEEDS)
+def test_check_agrees_with_the_reference_on_outages_clusters_and_undeclared_loops(seed):
+    document = bridged_mixed.generate(seed)
+    assert disagreements(document, check(document, reduced=is_reduced(seed))) == []
 
 
 def test_fault_tolerance_does_not_hold_if_a_takeover_loses_a_message():

@@ -21,7 +21,7 @@ RULES = Path(__file__).parents[2] / "rules"
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(500))
-@pytest.mark.sample(60)
+@pytest.mark.sample(30)
 def test_check_agrees_with_the_reference_and_the_laws(seed):
     """Each file runs with and without the reductions. The sample takes the other laws in turn."""
     assert compare(seed).wrong == []

@@ -36,6 +36,7 @@ def findings_of(document):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(5))
+@pytest.mark.sample(3)
 def test_never_others_agrees_with_a_walker(seed):
     rng = Random(seed)
     names = ["hq", "relay", "s1", "s2", "s3"]

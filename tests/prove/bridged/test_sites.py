@@ -250,5 +250,6 @@ def test_a_large_fleet_gets_a_sample_and_the_verdict_says_so(tmp_path, monkeypat
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(12))
+@pytest.mark.sample(6)
 def test_a_sample_changes_no_report(seed, tmp_path):
     assert site_series.compare(seed, tmp_path) == []

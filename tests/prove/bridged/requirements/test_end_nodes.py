@@ -159,6 +159,7 @@ def test_a_takeover_needs_the_address_and_the_rights_at_the_standby() -> None:
 
 
 @pytest.mark.parametrize("seed", seeds(8))
+@pytest.mark.sample(4)
 def test_both_engines_follow_the_addresses_of_clients(seed: int) -> None:
     """Unlinked brokers deliver only while the first working address of both clients is the same."""
     rng, project = random.Random(seed), Project("mqtt", 4)

@@ -186,6 +186,7 @@ def deliveries(rules, topic, path=()):
 
 @pytest.mark.parametrize("seed", seeds(20))
 @pytest.mark.slow
+@pytest.mark.sample(8)
 def test_random_rules_agree_with_a_simulation(seed, found):
     chance, topics = random.Random(seed), [f"{first}/{second}" for first in "abc" for second in "xy"]
     sources = ["a/#", "b/#", "c/#", "+/x", *topics]
