@@ -75,7 +75,7 @@ class FileList:
 
     def encoded(self) -> bytes:
         """Return the content of the list's file."""
-        # `asdict` would copy the whole plan, which has millions of names in a fleet with `never`.
+        # `asdict` would copy the whole plan.
         content = {"version": LIST_VERSION, **{key.name: getattr(self, key.name) for key in fields(self)}}
         if not self.earlier_files:
             del content["earlier_files"]

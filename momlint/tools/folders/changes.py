@@ -10,11 +10,14 @@ from typing import Final
 from momlint.base.phrasing import counted, joined, listed
 from momlint.deployments.plans.comparison import NOTHING, Change, Difference, Effect, Item, Kind, Outcome
 from momlint.model.topology.covering import covers
-from momlint.model.topology.resolved import Topology
+from momlint.model.topology.resolved import Topic, Topology
+from momlint.model.written_files import Values
 
 #: The most items of one kind that a sentence names. It counts more.
 _NAMED: Final = 2
 _MOST_SENTENCES: Final = 5
+#: The item of a ``never`` with more brokers may name the other brokers instead.
+_MOST_FORBIDDEN: Final = 20
 
 
 def change_sentences(
@@ -74,9 +77,10 @@ def promise_kinds(topology: Topology, moment: str) -> tuple[Kind, Kind]:
     )
 
     def wider_never(change: Difference) -> Outcome:
-        return NOTHING if {*change.new["brokers"]} <= {*change.old["brokers"]} else new_never
+        return NOTHING if _forbidden(topology, change.new) <= _forbidden(topology, change.old) else new_never
 
-    return Kind("never", "topics", new_never, NOTHING, {"brokers": wider_never}), _durable_kind(topology)
+    fields = dict.fromkeys(("brokers", "all_but"), wider_never)
+    return Kind("never", "topics", new_never, NOTHING, fields), _durable_kind(topology)
 
 
 def promise_items(topology: Topology, moment: str) -> Iterator[Item]:
@@ -84,13 +88,28 @@ def promise_items(topology: Topology, moment: str) -> Iterator[Item]:
     never_kind, durable_kind = promise_kinds(topology, moment)
     for topic in topology.topics:
         if topic.never:
-            yield Item(never_kind, topic.name, {"brokers": _names(topology, [*topic.never])}, topic.place.key)
+            yield Item(never_kind, topic.name, _never_values(topology, topic), topic.place.key)
         if topic.durable:
             ends = {
                 "publishers": _names(topology, topic.publishers),
                 "subscribers": _names(topology, topic.subscribers),
             }
             yield Item(durable_kind, topic.name, {"filter": topic.filter, **ends}, topic.place.key)
+
+
+def _never_values(topology: Topology, topic: Topic) -> Values:
+    """Name the forbidden brokers, or ``all_but`` a few. In a fleet, each site's topic must avoid all other sites."""
+    if len(topic.never) <= max(_MOST_FORBIDDEN, len(topology.brokers) // 2):
+        return {"brokers": _names(topology, [*topic.never])}
+    allowed = {*range(len(topology.brokers))}.difference(topic.never)
+    return {"brokers": [], "all_but": _names(topology, [*allowed])}
+
+
+def _forbidden(topology: Topology, values: Values) -> set[str]:
+    """Return the brokers of a ``never`` item. ``all_but`` includes a later broker, at which nothing has arrived."""
+    if "all_but" in values:
+        return {broker.id for broker in topology.brokers}.difference(values["all_but"])
+    return {*values["brokers"]}
 
 
 def _names(topology: Topology, brokers: Sequence[int]) -> list[str]:

@@ -161,6 +161,20 @@ def test_a_new_never_says_when_it_begins(run):
     assert "It takes back nothing" not in render(run, design("shop-2")).out
 
 
+def test_a_never_for_most_brokers_is_recorded_by_the_others(run):
+    def design(never):
+        return shops(24, more=f'  "prices/#": {{publishers: [hub], never: {never}}}\n')
+
+    def recorded():
+        return json.loads(Path("deploy/momlint-files.json").read_text())["plan"]["never"]["prices/#"]
+
+    render(run, design('["shop-1*", "shop-2*"]'))
+    assert len(recorded()["brokers"]) == 17
+    assert "It takes back nothing" in render(run, design('["shop-*"]')).out
+    assert recorded() == {"brokers": [], "all_but": ["hub"]}
+    assert "It takes back nothing" not in render(run, design('["shop-1*"]')).out
+
+
 def test_a_changed_file_restarts_only_the_brokers_that_mount_it(run):
     render(run, shops())
     assert restarted_by(run, shops(3)) == {"hub", "shop-3"}
