@@ -99,22 +99,13 @@ class ClusterComparison:
         if vote is None or vote.copies is None:
             if self._topology.syntax_facts.has_topic_logs and MANAGED_KAFKA not in cluster.assumes:
                 self.limits.add(Limit("unknown-cluster-size", (name,)))
-        elif vote.copies > designed_voters or (vote.copies < designed_voters and not self._keeps_voters(cluster)):
+        elif vote.copies > designed_voters or (vote.copies < designed_voters and not self._keeps_voters):
             yield self._other_size(name, members, vote.location, counted(vote.copies, "controller"), designed_voters)
 
-    def _keeps_voters(self, cluster: Cluster) -> bool:
-        """Return whether a cluster has a form that ``render`` writes: its job, or a Strimzi pool for each server.
-
-        It adds a Kafka server as a broker only, and the proof uses the real voters.
-        """
-        services = self._sides.services_of(member.runner for member in cluster.members)
-        is_strimzi = any(service.definition and service.definition.kind == "Kafka" for service in services)
-        pools = cluster.placement.templates if cluster.placement else ()
-        return (is_strimzi and len(pools) == len(cluster.members)) or self._runs_job
-
     @cached_property
-    def _runs_job(self) -> bool:
-        return self._sides.runs_script(KAFKA_JOB)
+    def _keeps_voters(self) -> bool:
+        """Whether ``render`` wrote the files. It adds a Kafka server as a broker only, and the proof uses the rest."""
+        return self._sides.written_folder is not None or self._sides.runs_script(KAFKA_JOB)
 
     def _size_setting(self, cluster: Cluster) -> Location | None:
         """Return the value that decides a cluster's size. Of several releases, return the only one of another size."""

@@ -85,7 +85,7 @@ class MirrorComparison:
         sides, clusters = self._sides, {}
         for broker, (name, place, entry) in sides.design.brokers.items():
             members = sides.loaded.origins.members.get(name, ())
-            entries = [member.entry for member in members] or [entry]
+            entries = [member.entry for member in members] if members else [entry]
             sites = frozenset(each.site for each in entries if each and each.site)
             first = members[0].place if members else place
             clusters[sides.topology.brokers[broker].id] = _DesignedCluster(name, sites, first)

@@ -18,6 +18,7 @@ from momlint.base.phrasing import counted
 from momlint.base.versions import parse_version
 from momlint.deployments.plans import kafka
 from momlint.deployments.plans.comparison import JOB, NOTHING, Difference, Effect, Item, Kind, Outcome
+from momlint.findings import Place
 from momlint.model.bridged.requirements import MirroredNames
 from momlint.model.facts import settings as facts
 from momlint.model.topology.covering import TopicIndex, is_filter
@@ -146,7 +147,7 @@ KINDS: Final = (CLUSTER, SERVER, TOPIC, FLOW, LOGIN, MIRROR, CREATED, START)
 
 def with_values(item: Item, kind: Kind, **values: object) -> Item:
     """Return an item of Compose's plan as one of a `kind`, with further values. Their keys have their own places."""
-    places = {key: item.place.below(key) for key in ("site", "zone", "version") if key in values}
+    places: dict[str, Place] = {key: item.place.below(key) for key in ("site", "zone", "version") if key in values}
     return item._replace(kind=kind, values={**item.values, **values}, field_places={**item.field_places, **places})
 
 
