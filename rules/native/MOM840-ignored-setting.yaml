@@ -8,6 +8,7 @@ reported_by:
   - readers/formats/kubernetes/admission/brokers.py
   - readers/products/catalogues/checking.py
   - readers/products/catalogues/resources.py
+  - readers/products/kafka/packaging/strimzi_affinity.py
   - readers/products/kafka/packaging/strimzi_validation.py
 traits:
   may_name_unknown_key: true

@@ -100,17 +100,35 @@ topics: {orders: {publishers: [shop], subscribers: [lake], arrives_as: shop.orde
         ("base/production/lake.yaml", "  labels: {strimzi.io/cluster: lake}\n", "do not show the servers of `lake`"),
         ("base/production/mirrors/shop-to-lake.yaml", "apiVersion: kafka.strimzi.io/v1\n", "`apiVersion` is missing"),
         ("base/production/mirrors/shop-to-lake.yaml", "spec:\n", "`spec` is missing"),
+        ("base/production/mirrors/shop-to-lake.yaml", "      status.storage.replication.factor: 1\n", "3 by default"),
         ("base/production/kustomization.yaml", "  - lake.yaml\n", "do not show the servers of `lake`"),
         ("overlays/production/kustomization.yaml", "  - ../../base/production\n", "this file is not deployed"),
     ],
-    ids=["kind", "separator", "label", "api-version", "spec", "file", "base"],
+    ids=["kind", "separator", "label", "api-version", "spec", "storage", "file", "base"],
 )
-def test_a_resource_that_kubernetes_would_not_get_withholds_the_proof(run, file, line, message):
+def test_a_deleted_line_that_stops_a_resource_withholds_the_proof(run, file, line, message):
     written(run, WITH_EXTERNAL)
     path = Path("deploy", file)
     path.write_text(path.read_text().replace(line, "", 1))
     code, output, _ = run("check", "topology.yaml")
     assert (code != 0, message in " ".join(output.split())) == (True, True), output
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("line", "message"),
+    [
+        ("    pod:\n", "has no field `affinity` at this level"),
+        ("              - matchExpressions:\n", "has no field `key` at this level"),
+        ('                  - {key: topology.kubernetes.io/zone, operator: In, values: ["a"]}\n', "no node accepts"),
+    ],
+    ids=["pod", "term", "expression"],
+)
+def test_a_broken_affinity_is_reported_although_no_zone_may_fail(run, line, message):
+    written(run, edited(ONE_CLUSTER, "zones: 1", "brokers: 1"))
+    assert line in BASE.read_text()
+    BASE.write_text(BASE.read_text().replace(line, "", 1))
+    assert message in run("check", "topology.yaml").out
 
 
 @pytest.mark.slow

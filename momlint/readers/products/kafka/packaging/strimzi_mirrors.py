@@ -22,6 +22,7 @@ from momlint.readers.products.catalogues.resources import resource_problems
 from momlint.readers.products.kafka.mirrors.connect import CLUSTER_LIMIT, WORKER_LIMIT
 from momlint.readers.products.kafka.mirrors.flows import NAMESPACE, canonical_address
 from momlint.readers.products.kafka.mirrors.launch import STRIMZI
+from momlint.readers.products.kafka.packaging.strimzi_affinity import affinity_problems
 from momlint.readers.products.kafka.packaging.strimzi_clients import (
     DEFAULT_GROUPS,
     certificate_problems,
@@ -70,6 +71,7 @@ def read(cluster: KubernetesCluster) -> None:
             spec = table_at(pod.owner.body, "spec")
             refusals = chain(version_refusals(cluster, pod.owner, spec), login_refusals(spec))
             pod.problems += resource_problems(CATALOGUE, GROUP, pod.owner, cluster, refusals)
+            pod.problems += affinity_problems(cluster, pod.owner)
 
 
 def _legacy(resource: KubernetesObject, cluster: KubernetesCluster) -> Pod:

@@ -30,6 +30,7 @@ from momlint.readers.products.catalogues.resources import resource_problems
 from momlint.readers.products.kafka.model.declared import DeclaredCluster, EntityOperators
 from momlint.readers.products.kafka.model.servers import ServerSetting
 from momlint.readers.products.kafka.nodes.setting_checks import server_problems, topic_problems
+from momlint.readers.products.kafka.packaging.strimzi_affinity import affinity_problems
 from momlint.readers.products.kafka.packaging.strimzi_clusters import is_forbidden, pools_of
 from momlint.readers.products.kafka.packaging.strimzi_entities import is_applied
 from momlint.readers.products.kafka.packaging.strimzi_fields import (
@@ -78,6 +79,7 @@ def cluster_problems(
     yield from resource_problems(CATALOGUE, GROUP, kafka, cluster, refusals if spec else ())
     for pool in pools:
         yield from resource_problems(CATALOGUE, GROUP, pool, cluster, _pool_refusals(table_at(pool.body, "spec")))
+        yield from affinity_problems(cluster, pool)
     yield from pool_clashes(cluster, kafka)
     yield from _embedded_problems(cluster, kafka, server_problems(_as_written(declared.settings), declared.version))
     for key in filter(is_forbidden, settings_in(spec) or ()):
