@@ -34,9 +34,10 @@ def test_workers_check_whole_designs(product, spark, tmp_path):
     assert runner.jobs
 
 
-def test_workers_check_parts_of_a_design(spark, tmp_path):
+@pytest.mark.parametrize("seed", seeds(2))
+@pytest.mark.sample(1)
+def test_workers_check_parts_of_a_design(seed, spark, tmp_path):
     runner = Watching(spark)
     for product in PRODUCTS:
-        for seed in seeds(2):
-            assert_serial_report([written(tmp_path, product, seed)], runner, is_eager=True)
+        assert_serial_report([written(tmp_path, product, seed)], runner, is_eager=True)
     assert runner.jobs
