@@ -74,6 +74,7 @@ def fixed(run):
     return Path("topology.yaml").read_text()
 
 
+@pytest.mark.slow
 def test_an_edit_that_undoes_the_design_is_conditional_and_the_missing_link_follows(run):
     write({"topology.yaml": HUBS_WITHOUT_LINK})
     cause = only_cause(momlint.check("topology.yaml"))
@@ -83,6 +84,7 @@ def test_an_edit_that_undoes_the_design_is_conditional_and_the_missing_link_foll
     assert fixed(run) == HUBS_WITHOUT_LINK
 
 
+@pytest.mark.slow
 def test_a_pasted_standby_is_corrected_and_no_filter_is_widened(run):
     line = break_file(ZONES, '["gate-{z}-b"]', "[gate-north-b]")
     assert blocks(momlint.check("topology.yaml")) == [f"topology.yaml:{line}"]
@@ -97,12 +99,14 @@ def test_a_misspelt_deny_filter_is_the_cause():
     assert Path("topology.yaml").read_text() == EXPORT
 
 
+@pytest.mark.slow
 def test_a_misspelt_declaration_is_the_cause_and_not_its_uses(run):
     line = break_file(EXPORT, "[clinic, central, insurer]", "[clinic, cetnral, insurer]")
     assert blocks(momlint.check("topology.yaml")) == [f"topology.yaml:{line}"]
     assert fixed(run) == EXPORT
 
 
+@pytest.mark.slow
 def test_fix_does_not_spread_the_typo_of_a_declaration_to_a_name_that_is_used_once(run):
     sound = ZONES + "colours:\n  repair: [gate-north-a]\n"
     break_file(sound, '"gate-{z}-{i}"', '"gtae-{z}-{i}"')
@@ -169,6 +173,7 @@ LAYOUTS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("layout", LAYOUTS)
 def test_the_cause_is_the_same_in_each_layout_and_fix_keeps_the_comments(layout, run):
     text = ONE_WAY + LAYOUTS[layout]
@@ -204,6 +209,7 @@ def test_a_wrong_number_is_found_where_it_is_written(value, line):
     assert follow(only_cause(report)).verdict.status == "proved"
 
 
+@pytest.mark.slow
 def test_one_wrong_use_of_an_anchor_is_the_cause_and_fix_leaves_the_anchor(run):
     topology = """\
 momlint: 1

@@ -26,6 +26,7 @@ def estate(ends, shops, is_bridged):
     }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_bridged", [False, True])
 def test_one_core_link_among_many_uplinks(is_bridged):
     shops = [f"s{number}" for number in range(20)]

@@ -89,6 +89,7 @@ def test_a_second_run_changes_no_byte(run):
     assert "start empty" not in output
 
 
+@pytest.mark.slow
 def test_a_removed_broker_is_a_loss_and_keeps_its_volume(run):
     render(run, durable(3))
     before = contents()
@@ -104,6 +105,7 @@ def test_a_removed_broker_is_a_loss_and_keeps_its_volume(run):
     assert render(run).code == 0
 
 
+@pytest.mark.slow
 def test_a_wider_durable_entry_is_no_loss_and_a_narrower_one_is(run):
     render(run, durable(prefix="sales/eu"))
     assert render(run, durable(prefix="sales")).code == 0
@@ -144,6 +146,7 @@ def test_a_volume_keeps_its_name_and_its_broker(run):
     assert "the volume `one-data` has the data of `main_hub`" in output
 
 
+@pytest.mark.slow
 def test_a_folder_keeps_its_product(run):
     render(run, shops())
     code, output, _ = render(run, resources.read_text("examples/designs", "nats.yaml"))
@@ -151,6 +154,7 @@ def test_a_folder_keeps_its_product(run):
     assert "the volumes of this folder have the data of `mosquitto`" in output
 
 
+@pytest.mark.slow
 def test_a_new_never_says_when_it_begins(run):
     def design(never):
         return shops(more=f'  "prices/#": {{publishers: [hub], never: [{never}]}}\n')
@@ -175,6 +179,7 @@ def test_a_never_for_most_brokers_is_recorded_by_the_others(run):
     assert "It takes back nothing" not in render(run, design('["shop-1*"]')).out
 
 
+@pytest.mark.slow
 def test_a_changed_file_restarts_only_the_brokers_that_mount_it(run):
     render(run, shops())
     assert restarted_by(run, shops(3)) == {"hub", "shop-3"}
@@ -187,6 +192,7 @@ def test_a_changed_file_restarts_only_the_brokers_that_mount_it(run):
     assert restarted_by(run) == set()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("volume", ["./notes/a.txt:/a.txt", "{type: bind, source: ./notes, target: /notes}"])
 def test_a_file_that_the_override_mounts_restarts_its_broker(run, volume):
     render(run, shops())
@@ -198,6 +204,7 @@ def test_a_file_that_the_override_mounts_restarts_its_broker(run, volume):
     assert restarted_by(run) == {"shop-2"}
 
 
+@pytest.mark.slow
 def test_two_folders_share_no_volumes_and_two_clones_do(run, monkeypatch, tmp_path):
     names = {}
     for clone in ("first", "second"):
