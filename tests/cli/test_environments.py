@@ -19,7 +19,7 @@ from tests.run.changed_files import write_files
 from tests.support.commands import Run
 from tests.support.paths import TESTS
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("without_causes")]
 
 JOURNEYS = TESTS / "journeys"
 MAIL = "new --from invoicer --to mailer --topic mail.invoice.a"

@@ -12,6 +12,8 @@ from momlint.model.bridged.scenarios import MAX_FAILURES
 from tests.support.reductions import forced_reductions
 from tests.support.verdicts import own_severity
 
+pytestmark = pytest.mark.usefixtures("without_causes")
+
 RENAMING = {"filter": "line/#", "add": "site/"}
 #: A subscription, a link filter that delivers all its messages, and one that delivers only some.
 KINDS = {

@@ -261,6 +261,7 @@ def test_equal_links_all_show_the_filter_that_the_file_writes(draw):
     assert [text for text in labels if ">" in text] == [f"log.{sea}.{{b}}.>" for sea in ("north", "baltic", "irish")]
 
 
+@pytest.mark.usefixtures("without_causes")
 def test_a_link_that_denies_a_stored_subject_shows_its_written_filters(draw):
     image = draw("boats", edit=('["log.{sea}.{b}.>"]', '[{filter: "log.{sea}.{b}.crew", deny: true}, ">"]'))
     assert {text for text in image.labels() if "irish" in text or ">" in text} == {"not log.irish.{b}.crew", ">"}
