@@ -38,7 +38,7 @@ SMALL: dict[str, list[list[str]]] = {
     "engines": [["--runs", "3", "--sizes", "50,192", "--colours"]],
     "estates": [["--sizes", "0.1"]],
     "features": [["*/plain", "*/specification", "--brokers", "200", "--runs", "1"]],
-    "files": [["--brokers", "20", "--shops", "5", "--trees", "8", "--runs", "1"]],
+    "files": [["--brokers", "20", "--shops", "5", "--trees", "8", "--topics", "100", "--runs", "1"]],
     "fleet": [["memory"]],  # the others need Spark
     "irregular": [["budgets", "static", "bridged", "--brokers", "200"]],
     "clusters": [["--clusters", "4", "--topics", "5", "--brokers", "0", "--runs", "1"]],

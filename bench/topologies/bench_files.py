@@ -1,10 +1,15 @@
-"""Time `render --to compose` beside `check`, for the README's estate and for smaller fleets of its shape.
+"""Time `render` beside `check`. The first lines write Compose files for the README's estate and for smaller fleets.
 
 `write` is the command without its check of the files. `check files` checks the design with the written files, as
 ``deployment`` and ``design: true`` do. A design without its standby addresses is timed too, which `render` refuses.
 
 Further lines time `render` for a RabbitMQ hub with shops. The hub has a queue, a policy and two links for each shop.
-The last lines time it for the irregular trees of `bench.topologies.trees`. An empty list of sizes skips a part.
+The next lines time it for the irregular trees of `bench.topologies.trees`.
+
+The last lines time `render --to strimzi` for many topics: in one cluster, and with a standby that mirrors them all. The
+catalogue `kafka-members` of `bench.topologies.catalogues` gets a tenth of them, because it mirrors each several times.
+
+An empty list of sizes skips a part.
 """
 
 from __future__ import annotations
@@ -12,13 +17,16 @@ from __future__ import annotations
 import argparse
 import sys
 import tempfile
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from pathlib import Path
+from statistics import median_low
+from typing import Any
 
 import yaml
 
 from bench.deployments.bench_edges import MOMLINT, Command, Cost, measure, run, show
 from bench.topologies.bench_pictures import readme_estate
+from bench.topologies.catalogues import DOMAINS, Size, as_text, kafka_members
 from bench.topologies.trees import LINK_KINDS, tree_design
 
 _WITHOUT_CHECK = """\
@@ -32,7 +40,6 @@ sys.exit(main(sys.argv[1:]))
 """
 _STANDBY = 'alternatives: {"hub-{r}-a": ["hub-{r}-b"]}'
 _REGIONS, _OTHER_BROKERS = 3, 7
-_TO_NEW_FOLDER = ["sh", "-c", 'exec "$@" --to compose -o "$(mktemp -d -p .)"', "sh"]
 _RABBITMQ_SHOPS = """\
 momlint: 1
 routing: {product: rabbitmq}
@@ -48,6 +55,14 @@ topics:
 failures:
   tolerate: {zones: 1}
 """
+
+
+def _render(
+    folder: Path, target: str = "compose", file: str = "topology.yaml", program: Sequence[str] = MOMLINT
+) -> Command:
+    """Return a command that writes to a new folder in each run."""
+    script = f'exec "$@" --to {target} -o "$(mktemp -d -p .)"'
+    return Command(["sh", "-c", script, "sh", *program, "render", file], folder)
 
 
 def fleet(brokers: int) -> str:
@@ -67,14 +82,12 @@ def costs(text: str, runs: int) -> dict[str, Cost]:
         keys = _keys(folder)
         commands = {
             "check": Command([*MOMLINT, "check", "topology.yaml", "--no-cache"], folder),
-            "write": Command(
-                [*_TO_NEW_FOLDER, sys.executable, "-c", _WITHOUT_CHECK, "render", "topology.yaml"], folder
-            ),
+            "write": _render(folder, program=[sys.executable, "-c", _WITHOUT_CHECK]),
             "check files": Command([*MOMLINT, "check", "compared.yaml", "--no-cache"], folder),
-            "render": Command([*_TO_NEW_FOLDER, *MOMLINT, "render", "topology.yaml"], folder),
+            "render": _render(folder),
             "render again": to_same_folder,
             "check faulty": Command([*MOMLINT, "check", "faulty.yaml", "--no-cache"], folder, 1),
-            "render faulty": Command([*_TO_NEW_FOLDER, *MOMLINT, "render", "faulty.yaml"], folder, 1),
+            "render faulty": _render(folder, file="faulty.yaml")._replace(exit_code=1),
         }
         measured = measure([*commands.values()], runs)
         if not keys or _keys(folder) != keys:
@@ -93,9 +106,51 @@ def show_growth(designs: Mapping[str, str], runs: int) -> None:
         with tempfile.TemporaryDirectory() as scratch:
             folder = Path(scratch)
             (folder / "topology.yaml").write_text(text, encoding="utf-8")
-            (cost,) = measure([Command([*_TO_NEW_FOLDER, *MOMLINT, "render", "topology.yaml"], folder)], runs)
+            (cost,) = measure([_render(folder)], runs)
         show(f"render, {title}", cost, *first)
         first = first or [(title, cost)]
+
+
+def kafka_designs(topics: int) -> dict[str, str]:
+    """Return designs with so many topics, by their titles."""
+    designs = {}
+    for title, clusters in (("one cluster", ["east"]), ("a standby", ["east", "west"])):
+        estate: dict[str, Any] = {"routing": {"product": "kafka"}, "brokers": {}, "topics": {}}
+        servers = {"for_each": {"c": clusters, "z": ["a", "b", "c"]}, "cluster": "{c}", "site": "{c}"}
+        estate["brokers"]["{c}-{z}"] = servers | {"zone": "{c}-{z}", "rack": "{z}"}
+        if len(clusters) > 1:
+            estate["links"] = [{"from": "east", "to": "west", "kind": "identity"}]
+        for number in range(topics):
+            estate["topics"][f"{DOMAINS[number % len(DOMAINS)]}.t{number}"] = {
+                "publishers": ["east"],
+                "subscribers": clusters,
+                "replicas": 3,
+                "min_insync_replicas": 2,
+                "partitions": 1 + number % 12,
+                "config": {"retention.ms": f"{7 + number % 30}d"},
+            }
+        designs[f"{topics:,} topics, {title}"] = as_text(estate | {"failures": {"tolerate": {"zones": 1}}})
+    return designs | {f"{topics // 10:,} topics, 30 clusters": as_text(kafka_members(Size(topics=topics // 10)))}
+
+
+def show_strimzi(topics: int, runs: int) -> None:
+    """Print the cost of `check` and of `render --to strimzi` for each of the `kafka_designs`."""
+    for title, text in kafka_designs(topics).items():
+        with tempfile.TemporaryDirectory() as scratch:
+            # `render` refuses a cluster that the repository already deploys, so each run has its own repository.
+            commands = []
+            for number in range(runs):
+                folder = Path(scratch, str(number))
+                folder.mkdir()
+                (folder / "topology.yaml").write_text(text, encoding="utf-8")
+                commands += (
+                    Command([*MOMLINT, "check", "topology.yaml", "--no-cache"], folder),
+                    _render(folder, "strimzi"),
+                )
+            costs = [run(command) for command in commands]
+        check, render = median_low(costs[::2]), median_low(costs[1::2])
+        show(f"check, {title}", check)
+        show(f"render --to strimzi, {title}", render, ("check", check))
 
 
 def _sizes(text: str) -> list[int]:
@@ -103,11 +158,12 @@ def _sizes(text: str) -> list[int]:
 
 
 def main() -> None:
-    """Print four lines for each size of the estate, and one for each number of shops and each tree."""
+    """Print the lines of each part."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--brokers", type=_sizes, default="200,2107", help="the sizes of the fleets")
     parser.add_argument("--shops", type=_sizes, default="100,1000", help="the numbers of RabbitMQ shops")
     parser.add_argument("--trees", type=_sizes, default="25,250", help="the numbers of brokers in a tree")
+    parser.add_argument("--topics", type=_sizes, default="10000", help="the numbers of topics for Strimzi")
     parser.add_argument("--runs", type=int, default=3)
     options = parser.parse_args()
     smallest: list[tuple[str, dict[str, Cost]]] = []
@@ -125,6 +181,8 @@ def main() -> None:
     for product in LINK_KINDS:
         trees = {f"{product} tree of {size:,}": yaml.safe_dump(tree_design(product, size)) for size in options.trees}
         show_growth(trees, options.runs)
+    for topics in options.topics:
+        show_strimzi(topics, options.runs)
 
 
 if __name__ == "__main__":

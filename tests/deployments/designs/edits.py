@@ -1,13 +1,18 @@
 """Deletes or weakens each written line of a design in turn, and says how `check` reacts.
 
     python -m tests.deployments.designs.edits PRODUCT --designs 10 --base 60 --draw 12 --keep /tmp/edits
+    python -m tests.deployments.designs.edits kafka --to strimzi --source detailed --designs 20 --most-lines 350
 
 It prints the edits that give no error or warning, grouped by their kind, and the counts. Of alike servers, it edits
 only the first. `--base` checks a random sample of the findings again with `--base`, and prints those that are not one
 block at the edited line. `--draw` picks edits that change no promise, and prints the commands that run them on real
 brokers. `--keep` saves the edited project of each printed example.
+
+For Strimzi, it deletes every line and weakens none. `strimzi_lines` must judge each deletion without a finding, or the
+series fails.
 """
 
+import math
 import random
 import re
 import shutil
@@ -19,6 +24,7 @@ from typing import NamedTuple
 
 from momlint.findings.verdict import Status
 from momlint.report.causes import by_cause
+from tests.deployments.designs import strimzi_lines
 from tests.deployments.designs.round_trip import (
     COMPARED,
     check,
@@ -87,6 +93,10 @@ def edits_of(files):
                     yield Edit(file, number, line, line[: matches[-1].start()] + weaker + line[matches[-1].end() :])
 
 
+def deletions_of(files):
+    return [edit for edit in edits_of(files) if edit.new is None]
+
+
 def distinct_edits(files):
     """Yield the edits of `files`, except those that repeat an earlier one at an alike server."""
     lines, seen = {file: text.split("\n") for file, text in files.items()}, set()
@@ -117,6 +127,14 @@ def reaction(before, after):
     if lost_promises(before.verdict, after.verdict, {}) or conditions[1] - conditions[0]:
         return "in the verdict"
     return "no change"
+
+
+def judged(edit, files, before, after):
+    """Return `FINDING` for a deletion in Strimzi's resources, or else what `strimzi_lines` says of its line."""
+    # A note counts if it withholds the proof.
+    if reaction(before, after) in ("finding", "no proof") and after.findings:
+        return strimzi_lines.FINDING
+    return strimzi_lines.judgement_of(files[edit.file], edit.line)
 
 
 def is_one_block_at(report, edit):
@@ -160,15 +178,16 @@ class _Series:
 
     def run(self, design):
         before = check(design.folder)
-        for edit in distinct_edits(design.files):
+        is_strimzi = self.arguments.to == "strimzi"
+        for edit in deletions_of(design.files) if is_strimzi else distinct_edits(design.files):
             if not re.search(self.arguments.only, f"{edit.file} {edit.old}"):
                 continue
             after = checked_after(edit, design.files, design.folder)
-            result = reaction(before, after)
+            result = judged(edit, design.files, before, after) if is_strimzi else reaction(before, after)
             self.results[result].append((design, edit))
             if any(finding.code == "MOM902" for finding in after.findings):
                 self.examples["crash", edit.kind].append((design, edit, ""))
-            if result in ("no proof", "no change"):
+            if result in ("no proof", "no change", strimzi_lines.UNJUDGED):
                 self.examples[result, edit.kind].append((design, edit, next(findings_beyond(before, after), "")))
 
     def sample(self, result, size):
@@ -215,6 +234,7 @@ def _described(design, edit):
 def main():
     parser = series_parser(__doc__)
     parser.add_argument("--designs", type=int, default=1, help="the number of confirmed designs")
+    parser.add_argument("--most-lines", type=int, default=math.inf, help="skip a design with more written lines")
     parser.add_argument("--only", default="", help="a regular expression for the path and the text of a line")
     parser.add_argument("--base", type=int, default=0, help="the number of findings to check again with --base")
     parser.add_argument("--draw", type=int, default=0, help="the number of edits to draw for real brokers")
@@ -227,7 +247,7 @@ def main():
         while designs < arguments.designs:
             text, folder = design_text(arguments.product, seed, arguments.source), Path(parent, str(seed))
             trip = round_trip(text, folder, arguments.to)
-            if trip.outcome == "confirmed":
+            if trip.outcome == "confirmed" and len(deletions_of(trip.files)) <= arguments.most_lines:
                 series.run(_Design(seed, text, trip.files, folder))
                 designs += 1
             seed += 1
@@ -235,7 +255,8 @@ def main():
     series.print_results()
     counts = {result: len(edits) for result, edits in sorted(series.results.items())}
     print(f"{arguments.product}, seeds {arguments.first} to {seed - 1}: {counts}")
+    return 1 if strimzi_lines.UNJUDGED in counts else 0
 
 
 if __name__ == "__main__":
-    main()
+    raise SystemExit(main())

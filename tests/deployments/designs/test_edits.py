@@ -1,12 +1,25 @@
 """A deleted or weakened line of the written files is noticed, and is one block at that line with `--base`."""
 
+import random
 import re
 
 import pytest
 
 from momlint.cli.drafting.starters import starter
-from tests.deployments.designs.edits import Edit, blocks, checked_after, commit, edits_of, is_one_block_at, reaction
-from tests.deployments.designs.round_trip import check, round_trip
+from tests.deployments.designs import strimzi_lines
+from tests.deployments.designs.edits import (
+    Edit,
+    blocks,
+    checked_after,
+    commit,
+    deletions_of,
+    edits_of,
+    is_one_block_at,
+    judged,
+    reaction,
+)
+from tests.deployments.designs.round_trip import check, design_text, round_trip
+from tests.support.budget import seeds
 from tests.support.repositories import write
 
 pytestmark = pytest.mark.slow
@@ -108,6 +121,18 @@ def test_a_server_without_the_domain_of_its_cluster_withholds_the_proof(server, 
     assert (finding.code, finding.help) == ("MOM816", "set `domain: hub` in its `jetstream` block")
     assert finding.file.endswith(edit.file)
     assert is_one_block_at(checked_after(edit, files, tmp_path, base="HEAD"), edit)
+
+
+@pytest.mark.parametrize("seed", seeds(1, first=1006))
+def test_a_deleted_line_of_strimzi_has_a_finding_or_a_judgement(seed, tmp_path):
+    trip = round_trip(design_text("kafka", seed, "detailed"), tmp_path, "strimzi")
+    if trip.outcome != "confirmed":
+        pytest.skip(f"the design is {trip.outcome}")
+    before = check(tmp_path)
+    edits = random.Random(seed).sample(deletions_of(trip.files), 15)
+    results = {edit: judged(edit, trip.files, before, checked_after(edit, trip.files, tmp_path)) for edit in edits}
+    assert [edit for edit, result in results.items() if result == strimzi_lines.UNJUDGED] == []
+    assert strimzi_lines.FINDING in results.values()
 
 
 def test_a_deleted_setting_returns_to_the_list(tmp_path):
