@@ -253,7 +253,7 @@ def main():
             seed += 1
         series.compare_with_base()
     series.print_results()
-    counts = {result: len(edits) for result, edits in sorted(series.results.items())}
+    counts = {result: len(edits) for result, edits in sorted(series.results.items()) if edits}
     print(f"{arguments.product}, seeds {arguments.first} to {seed - 1}: {counts}")
     return 1 if strimzi_lines.UNJUDGED in counts else 0
 
