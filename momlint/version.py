@@ -1,3 +1,3 @@
 """Defines the version, in a separate module to avoid import cycles."""
 
-__version__ = "0.12.0"
+__version__ = "0.13.0"
