@@ -16,6 +16,7 @@ from tests.support.budget import seeds
 from tests.support.renderers import require_renderers
 from tests.support.repositories import write
 from tests.support.timing import HANG_SECONDS
+from tests.tools.strimzi.designs import FROM_EXTERNAL, MIRROR, NEEDED_LINES, delete_line
 
 pytestmark = pytest.mark.slow
 
@@ -192,6 +193,18 @@ def test_a_faulty_pool_is_refused(plane, spec, refusal):
     pool = {"apiVersion": f"{GROUP}/{VERSION}", "kind": "KafkaNodePool", "metadata": metadata, "spec": sound}
     assert refusals(plane, {"site": [pool]}) == []
     assert refusal in "".join(refusals(plane, {"site": [pool | {"spec": sound | spec}]}))
+
+
+@pytest.mark.parametrize("line", NEEDED_LINES, ids=str.strip)
+def test_a_mirror_without_a_needed_line_is_refused(plane, render, tmp_path, line):
+    assert refusals(plane, render(FROM_EXTERNAL)) == []
+    delete_line(tmp_path / MIRROR, line)
+    if "appears twice" in NEEDED_LINES[line]:
+        with pytest.raises(subprocess.CalledProcessError) as failure:
+            built(tmp_path / "deploy")
+        assert b"already defined" in failure.value.stderr
+    else:
+        assert refusals(plane, built(tmp_path / "deploy")) != []
 
 
 def test_each_pod_runs_in_its_zone_or_stays_pending(plane, render):

@@ -15,8 +15,6 @@ FINDING = "finding"
 HARMLESS = "harmless"
 #: The verdict lists the setting, or assumes what the line ensured.
 CONDITION = "a condition of the verdict"
-#: Kustomize or the API server refuses the files, although momlint proves them.
-REFUSED = "refused without a finding"
 UNJUDGED = "unjudged"
 
 _ACL = r"KafkaUser spec\.authorization\.acls\[\]: - "
@@ -59,11 +57,6 @@ _JUDGEMENTS = {
         rf"{_MIRROR}\w+\.autoRestart:": "a link is assumed to run; without this, a person restarts a failed task",
         r"KafkaMirrorMaker2 \S+\.trustedCertificates: .*-login": "a link is assumed to connect to an external cluster",
         r"KafkaMirrorMaker2 \S+\.(podAntiAffinity:|matchLabels:)": "the workers are assumed to be in several places",
-    },
-    REFUSED: {
-        rf"{_MIRROR}checkpointConnector:": "its keys then appear twice in the source connector",
-        r"KafkaMirrorMaker2 \S+\.authentication:": "`tls` has no such fields",
-        r"KafkaMirrorMaker2 \S+(nodeSelectorTerms|Affinity\.required\w+(\[\])?):": "a list and a mapping change places",
     },
 }
 

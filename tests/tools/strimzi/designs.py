@@ -31,6 +31,35 @@ topics:
   orders.new: {{publishers: [east], subscribers: [west], arrives_as: east.orders.new, {SAFE}, partitions: 4}}
 """
 
+#: The mirror has two workers in several zones. Its source is external, so the proof assumes that the mirror logs in.
+FROM_EXTERNAL = """\
+momlint: 1
+routing: {product: kafka}
+brokers:
+  shop: {external: true, hosts: [shop.example]}
+  "lake-{z}": {for_each: {z: [a, b, c]}, cluster: lake, zone: "{z}"}
+links: [{from: shop, to: lake}]
+topics:
+  orders: {publishers: [shop], subscribers: [lake], arrives_as: shop.orders, replicas: 3, min_insync_replicas: 2}
+failures: {tolerate: {brokers: 1, among: [lake]}}
+"""
+MIRROR = Path("deploy/base/production/mirrors/shop-to-lake.yaml")
+#: Kustomize or the API server refuses the mirror of `FROM_EXTERNAL` without one of these lines. Each has its finding.
+NEEDED_LINES = {
+    "      checkpointConnector:": "the key `autoRestart` appears twice",
+    "        authentication:": "has no field `spec.mirrors[].source.tls.type`",
+    "            nodeSelectorTerms:": "`requiredDuringSchedulingIgnoredDuringExecution` has an invalid value",
+    "            - topologyKey: topology.kubernetes.io/zone": "in a placement rule of its pods",
+}
+
+
+def delete_line(path, line):
+    """Delete the first such line of a file, and return its number."""
+    lines = path.read_text().split("\n")
+    index = lines.index(line)
+    path.write_text("\n".join(lines[:index] + lines[index + 1 :]))
+    return index + 1
+
 
 def render(run, design=None, *arguments, folder="deploy"):
     """Write a design to the current folder, if there is one, and render it."""

@@ -10,7 +10,18 @@ import yaml
 from tests.support.renderers import require_renderers
 from tests.tools.compose.designs import commit, contents
 from tests.tools.compose.kafka_files import SAFE
-from tests.tools.strimzi.designs import ONE_CLUSTER, OVERLAY, TWO_SITES, edited, render, written
+from tests.tools.strimzi.designs import (
+    FROM_EXTERNAL,
+    MIRROR,
+    NEEDED_LINES,
+    ONE_CLUSTER,
+    OVERLAY,
+    TWO_SITES,
+    delete_line,
+    edited,
+    render,
+    written,
+)
 
 ONE_REPLICA = """\
   - target: {kind: KafkaTopic}
@@ -129,6 +140,32 @@ def test_a_broken_affinity_is_reported_although_no_zone_may_fail(run, line, mess
     assert line in BASE.read_text()
     BASE.write_text(BASE.read_text().replace(line, "", 1))
     assert message in run("check", "topology.yaml").out
+
+
+@pytest.mark.slow
+def test_a_mirror_that_kustomize_or_kubernetes_refuses_has_a_finding_beside_the_deleted_line(run):
+    written(run, FROM_EXTERNAL)
+    whole = MIRROR.read_text()
+    for line, message in NEEDED_LINES.items():
+        number = delete_line(MIRROR, line)
+        output = run("check", "topology.yaml", "--format", "concise").out
+        (finding,) = (row for row in output.splitlines() if row.startswith(str(MIRROR)))
+        assert message in finding
+        assert number - int(finding.split(":")[1]) in (0, 1), finding
+        MIRROR.write_text(whole)
+
+
+@pytest.mark.slow
+def test_one_unknown_field_and_a_repeated_key_of_a_deleted_resource_are_no_faults(run):
+    written(run, FROM_EXTERNAL)
+    edit(MIRROR, "\n    tls:\n", "\n    tls:\n      type: newer\n")
+    topic = "{apiVersion: kafka.strimzi.io/v1, kind: KafkaTopic, metadata: {name: old}, %s}"
+    BASE.with_name("old.yaml").write_text(topic % "spec: {replicas: 1, replicas: 3}")
+    edit(BASE.with_name("kustomization.yaml"), "resources:\n", "resources:\n  - old.yaml\n")
+    assert "the key `replicas` appears twice" in run("check", "topology.yaml").out
+    OVERLAY.write_text(OVERLAY.read_text() + f"  - patch: |\n      {topic % '$patch: delete'}\n")
+    code, output, _ = run("check", "topology.yaml")
+    assert (code, "appears twice" in output, "tls.type" in output) == (0, False, False), output
 
 
 @pytest.mark.slow

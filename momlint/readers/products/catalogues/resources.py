@@ -120,7 +120,7 @@ class _Walk:
         at, operator = table.at[field], self._resource.operator
         may_add_link = operator is not None and operator.has_links and parent.count(".") <= _DEEPEST_GAP
         is_judged = self._is_known and not is_placeholder(field)
-        advice = self._correction(field, parent) if is_judged else ""
+        advice = (self._correction(field, parent) or self._lost_key(table, field, parent)) if is_judged else ""
         if not advice and may_add_link:
             self.gaps += [unlisted_key(at)] if table[field] else []
         elif advice or (is_judged and self._is_retired):
@@ -149,6 +149,21 @@ class _Walk:
         for neighbour in (parent.rpartition(".")[0], *(f"{parent}.{sibling}" for sibling in siblings)):
             if "." in neighbour and field in _fields(self._catalogue, neighbour, self._versions):
                 return f"check its indentation; `{_shown(neighbour)}` has such a field"
+        return ""
+
+    def _lost_key(self, table: Table, field: str, parent: str) -> str:
+        """Return the advice for the first of several unknown fields that all belong to one neighbour of `parent`.
+
+        A single field is no evidence, because a newer operator may add a common name such as ``type``.
+        """
+        known = _fields(self._catalogue, parent, self._versions)
+        strays = [key for key in table if key not in known]
+        outer = parent.rpartition(".")[0]
+        if len(strays) == 1 or field != strays[0] or "." not in outer:
+            return ""
+        for key in _fields(self._catalogue, outer, self._versions):
+            if _fields(self._catalogue, f"{outer}.{key}", self._versions).keys() >= {*strays}:
+                return f"it belongs to `{_shown(outer)}.{key}`; check that the line `{key}:` is above it"
         return ""
 
     def _scalar(self, value: Scalar, name: str, types: Sequence[ValueType]) -> None:

@@ -17,7 +17,7 @@ from momlint.readers.formats.allow_lists import allow_lists
 from momlint.readers.formats.filesystem import open_source
 from momlint.readers.formats.kubernetes import WORKLOADS
 from momlint.readers.formats.kubernetes.charts.releases import release_object
-from momlint.readers.formats.kubernetes.kustomize.incomplete_objects import incomplete_objects
+from momlint.readers.formats.kubernetes.kustomize.incomplete_objects import incomplete_objects, repeated_keys
 from momlint.readers.formats.kubernetes.kustomize.patch_formats import Inexact
 from momlint.readers.formats.kubernetes.kustomize.patching import (
     AFFIXES,
@@ -66,6 +66,7 @@ class KustomizeBuild:
         objects = self._objects(tree.file)
         reject_selection(objects, top)
         self.resources = after_sync(renamed(objects), top, self._patcher)
+        self.problems += [*repeated_keys(self.resources, self.problems)]
         self.unapplied = self._patcher.unapplied
         if self.unapplied and first_affix(tree):
             raise Inexact

@@ -1,4 +1,4 @@
-"""Finds the resources of operators that have lost a line which every object needs.
+"""Finds the resources of operators that have lost a line which every object needs, or that repeat a key.
 
 The readers skip such a resource, or see only a part of it, and Kustomize or kubectl refuses it. A file in the
 ``resources`` of a kustomization is neither a patch nor a template, so its objects must be whole.
@@ -14,6 +14,7 @@ from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.readers.formats.known_products import Products
 from momlint.readers.formats.kubernetes import document_ranges, operators
+from momlint.readers.formats.kubernetes.model.objects import KubernetesObject
 from momlint.readers.formats.kubernetes.parsing.manifests import Manifest
 from momlint.source.values import PackagingFile, Scalar, table_at
 
@@ -35,6 +36,18 @@ def incomplete_objects(manifest: Manifest, products: Products) -> Iterator[Probl
         if strays and resource.operator is not None and "spec" not in resource.body:
             message = phrase("kustomization-not-read", why=phrase("field-missing", field="spec"))
             yield strays[0].problem(message, "add the line `spec:` above this field")
+
+
+def repeated_keys(built: Sequence[KubernetesObject], reported: Sequence[Problem]) -> Iterator[Problem]:
+    """Yield a gap for each built resource that repeats a key. Kustomize accepts one that a patch deletes.
+
+    A missing ``---`` also repeats a key, and is among the `reported` problems.
+    """
+    places = {(problem.file, problem.span) for problem in reported}
+    for key in dict.fromkeys(resource.repeated_key for resource in built if resource.operator):
+        if key is not None and key.location not in places:
+            message = phrase("kustomization-not-read", why=phrase("key-twice", key=key.value[:80]))
+            yield key.problem(message, "Kustomize refuses this; remove one of them, or add the missing line above it")
 
 
 def _without_identity(source: PackagingFile, products: Products) -> Iterator[Problem]:

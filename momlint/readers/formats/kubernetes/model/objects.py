@@ -71,6 +71,8 @@ class KubernetesObject:
     has_other_keys: bool = False
     #: Why the values of a release could not be parsed.
     values_problem: Problem | None = None
+    #: The first key that its document repeats. `body` has the last value of that key.
+    repeated_key: Scalar | None = None
 
     def __post_init__(self) -> None:
         if self.kind == "Secret":

@@ -155,10 +155,12 @@ def read_manifest(
         # Each document gets its share of the file's limit on alias expansion.
         limit = min(MAX_VALUES, len(document) + MAX_VALUES // len(ranges))
         try:
-            for body in _parse(source, start, end, limit):
+            bodies, repeated_key = _parse(source, start, end, limit)
+            for body in bodies:
                 for resource in _resources(
                     _replaced(body, supplied.replaced), variables, supplied, ExpansionBudget(), products
                 ):
+                    resource.repeated_key = repeated_key
                     _add(manifest, resource, products)
         except Invalid as error:
             is_broker = kind[1] in (*BUILT_IN, *RELEASES) and mentions_broker(document, products)
@@ -304,11 +306,15 @@ def _shared_names(manifest: Manifest, known: set[str]) -> Iterator[str]:
             yield from filter(None, names)
 
 
-def _parse(source: PackagingFile, start: int, end: int, limit: int) -> list[Table]:
+def _parse(source: PackagingFile, start: int, end: int, limit: int) -> tuple[list[Table], Scalar | None]:
+    """Return the content of a document, and its first repeated key. Raise `Invalid` if it is malformed."""
     if source.file.lower().endswith(".json"):
         body = parse_json(source.whole())
-        return [body] if isinstance(body, Table) else []
-    return parse(source, start, end, unique_keys=False, max_values=limit)
+        return [body] if isinstance(body, Table) else [], None
+    try:
+        return parse(source, start, end, max_values=limit), None
+    except Invalid as error:  # Any other fault than a repeated key is raised again.
+        return parse(source, start, end, unique_keys=False, max_values=limit), error.at
 
 
 def _add(manifest: Manifest, resource: KubernetesObject, products: Products) -> None:

@@ -15,6 +15,7 @@ from momlint.base.phrasing import phrase
 from momlint.findings import Severity
 from momlint.readers.formats.containers import ApiRequest
 from momlint.readers.formats.kubernetes.admission.refusals import is_final, is_placeholder
+from momlint.readers.formats.kubernetes.admission.review import review_rules
 from momlint.readers.formats.kubernetes.model.cluster import KubernetesCluster, Pod
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, tables
 from momlint.readers.formats.kubernetes.placement.affinity import pinned_zones
@@ -69,7 +70,8 @@ def read(cluster: KubernetesCluster) -> None:
     for pod in cluster.pods:
         if pod.owner.kind in ("KafkaMirrorMaker2", "KafkaConnector", "KafkaMirrorMaker"):
             spec = table_at(pod.owner.body, "spec")
-            refusals = chain(version_refusals(cluster, pod.owner, spec), login_refusals(spec))
+            placement = review_rules(table_at(spec, "template", "pod"), pod.owner.name)
+            refusals = chain(placement.refusals, version_refusals(cluster, pod.owner, spec), login_refusals(spec))
             pod.problems += resource_problems(CATALOGUE, GROUP, pod.owner, cluster, refusals)
             pod.problems += affinity_problems(cluster, pod.owner)
 
