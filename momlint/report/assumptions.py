@@ -96,7 +96,7 @@ UNSTATED: Final = {
         each-address client-binding""",
     "It concerns a system outside the input": """
         external-backlogs external-database external-brokers-stay-up kafka-controllers lock-manager outside-settings
-        joined-deployments managed-kafka registry-modules remote-add-ons one-kubernetes-cluster""",
+        joined-deployments managed-kafka registry-modules remote-add-ons one-kubernetes-cluster external-as-designed""",
 }
 
 
@@ -370,6 +370,10 @@ _OF_LINKS: Final = {
     "one-kubernetes-cluster": Wording(
         "Overlays and releases that dial each other by cluster-local names run in one Kubernetes cluster",
         "Such a name does not resolve in any other cluster",
+    ),
+    "external-as-designed": Wording(
+        "Each external cluster has the servers and the topics that the design gives it",
+        "No file shows their zones, replicas or retention",
     ),
     "external-backlogs": Wording(
         "An external broker keeps the messages for each `durable` link that reads from it",

@@ -69,7 +69,8 @@ def counted_links(topology: Topology) -> set[int]:
 
 def size_of(topology: Topology) -> TopologySize:
     """Count the clusters, servers and links that a topology file declares."""
-    clusters = topology.clusters
+    external = {broker.id for broker in topology.brokers if broker.external}
+    clusters = [cluster for cluster in topology.clusters if cluster.name not in external]
     designed_members = (member for cluster in clusters if cluster.is_designed for member in cluster.members)
     return TopologySize(
         product=topology.product or "",
@@ -78,7 +79,7 @@ def size_of(topology: Topology) -> TopologySize:
         links=len(counted_links(topology)),
         clusters=len(clusters),
         servers=sum(len(cluster.members) for cluster in clusters),
-        external=sum(broker.external for broker in topology.brokers),
+        external=len(external),
         controllers=sum(member.holds_nothing for member in designed_members),
     )
 

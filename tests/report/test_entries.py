@@ -279,3 +279,16 @@ topics:
         "  t/b      from `till` reaches `office`.",
         "  takings  (`sales/#`) from `till` reaches `office`.",
     ]
+
+
+def test_an_external_cluster_is_counted_once() -> None:
+    text = """\
+momlint: 1
+routing: {product: kafka}
+brokers:
+  "core-{n}": {for_each: {n: 1..3}, cluster: core, external: true}
+  "lake-{n}": {for_each: {n: 1..3}, cluster: lake}
+links: [{from: core, to: lake}]
+"""
+    output = render(momlint.check_text(text, engine="graph"))
+    assert "Checked 1 Kafka cluster (3 brokers), 1 external broker (core) and 1 link.\n" in output

@@ -29,7 +29,7 @@ from momlint.findings.verdict import Limit
 from momlint.model.bridged.network import net_of
 from momlint.model.bridged.requirements import requirements_of
 from momlint.model.bridged.stores import published_name
-from momlint.model.facts.stores import MANAGED_KAFKA, StoreSetting, replica_count
+from momlint.model.facts.stores import EXTERNAL_AS_DESIGNED, MANAGED_KAFKA, StoreSetting, replica_count
 from momlint.model.topology.covering import TopicIndex, covers, is_filter, overlap
 from momlint.model.topology.resolution.designed_members import namesakes_in
 from momlint.model.written_files import KAFKA_JOB
@@ -63,6 +63,9 @@ class ClusterComparison:
             if written.name in sides.loaded.origins.members:
                 deployed[written.name] = cluster_at.get(self._topology.brokers[broker].id)
         for name, cluster in deployed.items():
+            if cluster is not None and cluster.is_external:
+                self.assumed.add(EXTERNAL_AS_DESIGNED)
+                continue
             self._record_places(sides.loaded.origins.members[name], cluster)
             if cluster is not None and MANAGED_KAFKA in cluster.assumes:
                 self.assumed.add(MANAGED_KAFKA)
@@ -159,7 +162,7 @@ class ClusterComparison:
             if not (stores or missing):
                 self.limits.add(Limit("unknown-copies", (key,)))
             for cluster, store in stores:
-                if not self._serves_others(topic, store):
+                if not (cluster.is_external or self._serves_others(topic, store)):
                     yield from self._numbers(topic, cluster, store)
                 if _may_get_other_numbers(cluster, store):
                     self.assumed.add("topics-before-clients")
@@ -325,7 +328,9 @@ def foreign_zones(sides: Sides) -> Iterator[Difference]:
     for broker, written in sides.design.brokers.items():
         members = sides.loaded.origins.members.get(written.name)
         cluster = cluster_at.get(sides.topology.brokers[broker].id)
-        if members and cluster and cluster.placement and all(member.entry.zone for member in members):
+        if cluster is None or cluster.placement is None or cluster.is_external:
+            continue
+        if members and all(member.entry.zone for member in members):
             pins = [pin for pin in cluster.placement.pins if pin.domain == "zone" and pin.values]
             pinned_clusters.append((written.name, members, {member.entry.zone for member in members}, pins))
     has_own_names = all(zones.isdisjoint(pin.values) for _, _, zones, pins in pinned_clusters for pin in pins)

@@ -335,6 +335,13 @@ class Flow(NamedTuple):
     target: int
 
 
+def has_returned(net: BridgedNetwork, broker: int, prefix: str) -> bool:
+    """Return whether a mirror's prefix has the alias of a Kafka cluster, so that no flow writes it there."""
+    topology = net.topology
+    skips_visited = topology.guard is not None and topology.guard.visited == "broker"
+    return skips_visited and topology.syntax_facts.has_mirrors and f".{net.names[broker]}." in f".{prefix}"
+
+
 class MirroredNames:
     """Follows the filters of one topology's flows.
 
@@ -345,8 +352,6 @@ class MirroredNames:
 
     def __init__(self, net: BridgedNetwork) -> None:
         self._net = net
-        #: Whether no flow returns a topic to a cluster whose alias is already in the topic's name.
-        self._skips_visited = net.topology.guard is not None and net.topology.guard.visited == "broker"
         self._filters: dict[int, tuple[TopicIndex, dict[str, LinkFilter]]] = {}
 
     def prefixes(
@@ -396,7 +401,7 @@ class MirroredNames:
         name = with_prefix(mirror.prefix, text)
         for number in self._net.outs[mirror.broker]:
             arc = self._net.arcs[number]
-            if self._skips_visited and f".{self._net.names[arc.head]}." in f".{mirror.prefix}":
+            if has_returned(self._net, arc.head, mirror.prefix):
                 continue
             for prefix in self._added(arc.link, name):
                 # Only a loop, which MOM801 reports, adds one prefix twice.

@@ -422,6 +422,8 @@ class RequiredStores:
         topology = self._net.topology
         if not topology.config_locations:
             return []
+        if topology.configures_only_external and not topology.brokers[broker].external:
+            return []
         from momlint.model.bridged.designed_topics import designed_topics
 
         text = requirement.topic.filter if requirement.publication is None else requirement.publication.name

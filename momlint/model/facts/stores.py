@@ -21,6 +21,10 @@ DomainKind: TypeAlias = Literal["machine", "zone"]
 PlacementAspect: TypeAlias = Literal["machine", "zone", "drain"]
 #: The condition of a proof about a Kafka cluster that a cloud service runs.
 MANAGED_KAFKA = "managed-kafka"
+#: The name of the store that stands for the quorum of a deployed Kafka cluster's controllers.
+KAFKA_METADATA_LOG = "__cluster_metadata"
+#: The condition of a proof that takes the servers or the topics of an external Kafka cluster from the design.
+EXTERNAL_AS_DESIGNED = "external-as-designed"
 
 
 class StoreSetting(NamedTuple):
@@ -328,6 +332,8 @@ class Cluster(NamedTuple):
     placement: Placement | None = None
     #: Whether `members` only stand for the holders of a topic, because a managed service does not show its brokers.
     has_stand_ins: bool = False
+    #: Whether no file shows it, so that its members and topics are those of the design.
+    is_external: bool = False
     #: Its ``routing.product``, if a topology file declares it (see `momlint.model.facts.designed_stores`).
     product: str = ""
     #: Whether the topology file that declares it accepts its loss, also in a scenario.

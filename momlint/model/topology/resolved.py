@@ -619,6 +619,8 @@ class Topology:
     topic_configs: TopicConfigs | None = field(default=None, compare=False)
     #: Where it has the values that decide which records a topic keeps. It is empty if broker files decide that.
     config_locations: Mapping[Place, Location] = field(default_factory=dict, compare=False)
+    #: Whether those values count only at the external brokers, because broker files decide for the others.
+    configures_only_external: bool = field(default=False, compare=False)
     #: The connections of the applications that use the brokers.
     client_hops: Sequence[ClientHop] = ()
     #: The nouns and deployed names that broker configuration states.

@@ -151,7 +151,7 @@ def _copied(config: Config) -> dict[str, ConfigValue]:
 
 
 def is_overwritten(flow: PlannedFlow, mirrors: MirroredNames) -> bool:
-    """Return whether MirrorMaker's sync would give a topic at a flow's target another ``config`` than its own."""
+    """Return whether MirrorMaker's sync may give a topic at a flow's target another ``config`` than its own."""
     wildcards = [topic.name for topic in flow.source.wildcards]
     for name, mirror in flow.target.topics.items():
         published = name.removeprefix(flow.prefix)
@@ -162,6 +162,8 @@ def is_overwritten(flow: PlannedFlow, mirrors: MirroredNames) -> bool:
             continue
         copied = {} if source is None else _copied(source.config)
         differs = texts_of(copied) != texts_of(mirror.config)
+        # No file shows the retention of an external source, so the mirror must keep its own.
+        differs |= flow.source.is_external and RETENTION in mirror.config
         if differs and any(mirrors.may_carry(link, published) for link in flow.link_numbers):
             return True
     return False

@@ -179,7 +179,7 @@ class _Files:
         """Return whether a topic has a setting from the moment at which it exists."""
         cluster = self._clusters.get(self._names.get(cluster_name, ""))
         store = None if cluster is None else _store_of(self._topics, cluster, topic)
-        if cluster is None or store is None:
+        if cluster is None or store is None or cluster.is_external:
             return False
         stores = [store]
         if store.noun == REMOTE_TOPIC and cluster.creates_topics and cluster.default_topic is not None:

@@ -87,29 +87,11 @@ def add_stores(context: ResolutionContext, topology: Topology, written: Sequence
     `written` has the entries before their overlaps were added.
     """
     rules = CLUSTERING[topology.clusters[0].product]
-    entries: dict[Place, EntryStore] = {}
-    for topic in written:
-        replicas = topic.replicas or rules.default_copies
-        if replicas is not None and not topic.incomplete:
-            entries[topic.place] = EntryStore(
-                name=topic.name,
-                location=locate(topic.place.key)[:2],
-                replicas=replicas,
-                min_insync_replicas=topic.min_insync_replicas or 1,
-                replicas_location=locate(topic.place.below("replicas"))[:2],
-                min_insync_location=locate(topic.place.below("min_insync_replicas"))[:2],
-                publishers=frozenset(topology.brokers[broker].id for broker in topic.publishers),
-                is_stated=topic.replicas is not None,
-                placement=topic.placement or "",
-                placement_location=locate(topic.place.below("placement"))[:2] if topic.placement else None,
-            )
+    entries = _entry_stores(topology, written, rules.default_copies, locate)
     if rules.has_origins:
         _add_streams(context, topology, written, entries)
         return
-    without_entry = None
-    if rules.default_copies is not None:
-        location = locate(topology.publications[0].place if topology.publications else topology.place)[:2]
-        without_entry = EntryStore(WITHOUT_ENTRY, location, rules.default_copies, 1, location, location)
+    without_entry = None if rules.default_copies is None else _without_entry(topology, rules.default_copies, locate)
     if rules.shares_topics and without_entry is not None:
         topology.topic_numbers = _topic_numbers(context, topology, written, entries, without_entry)
         needed = _shared_stores(topology, topology.topic_numbers, entries)
@@ -131,6 +113,43 @@ def add_stores(context: ResolutionContext, topology: Topology, written: Sequence
         cluster._replace(stores=tuple(store_at(cluster, entry) for entry in served[name]))
         for name, cluster in clusters.items()
     ]
+
+
+def kafka_numbers(
+    context: ResolutionContext, topology: Topology, written: Sequence[Topic], locate: Locate
+) -> TopicNumbers:
+    """Return what the `written` entries state about the replicas of Kafka topics."""
+    copies = CLUSTERING["kafka"].default_copies
+    assert copies is not None
+    entries = _entry_stores(topology, written, copies, locate)
+    return _topic_numbers(context, topology, written, entries, _without_entry(topology, copies, locate))
+
+
+def _entry_stores(
+    topology: Topology, written: Sequence[Topic], default_copies: int | None, locate: Locate
+) -> dict[Place, EntryStore]:
+    entries: dict[Place, EntryStore] = {}
+    for topic in written:
+        replicas = topic.replicas or default_copies
+        if replicas is not None and not topic.incomplete:
+            entries[topic.place] = EntryStore(
+                name=topic.name,
+                location=locate(topic.place.key)[:2],
+                replicas=replicas,
+                min_insync_replicas=topic.min_insync_replicas or 1,
+                replicas_location=locate(topic.place.below("replicas"))[:2],
+                min_insync_location=locate(topic.place.below("min_insync_replicas"))[:2],
+                publishers=frozenset(topology.brokers[broker].id for broker in topic.publishers),
+                is_stated=topic.replicas is not None,
+                placement=topic.placement or "",
+                placement_location=locate(topic.place.below("placement"))[:2] if topic.placement else None,
+            )
+    return entries
+
+
+def _without_entry(topology: Topology, copies: int, locate: Locate) -> EntryStore:
+    location = locate(topology.publications[0].place if topology.publications else topology.place)[:2]
+    return EntryStore(WITHOUT_ENTRY, location, copies, 1, location, location)
 
 
 def _add_streams(

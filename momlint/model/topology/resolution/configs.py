@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 def add_configs(
     context: ResolutionContext, topology: Topology, entries: Sequence[Topic], locate: Locate | None
 ) -> None:
-    """Set `Topology.topic_configs` from all written `entries`. With `locate`, no broker files decide the proof."""
+    """Set `Topology.topic_configs` from all written `entries`. With `locate`, the proof reads their limits too."""
     stated = []
     for entry in entries:
         config = {key: ConfigValue(text, entry.config_place(key)) for key, text in entry.config.items()}

@@ -229,7 +229,17 @@ class Resolver:
             return clusters
         from momlint.model.topology.resolution.designs import as_designed
 
+        if self._linking is not None and self._has_external_brokers():
+            from momlint.model.topology.resolution.external_clusters import external_clusters
+
+            clusters = [*clusters, *external_clusters(self._context, clusters, self._linking[1])]
         return [*as_designed(self._context, clusters)]
+
+    def _has_external_brokers(self) -> bool:
+        """Return whether a design that is compared with its deployment has an external broker."""
+        written = (model for number, model in self._context.models if number < self._completing)
+        entries = (entry for model in written for entry in (model.brokers or {}).values())
+        return self._context.is_design and any(entry and entry.external for entry in entries)
 
     def _complete_clusters(self, topology: Topology, written: Sequence[Topic], locate: Locate | None) -> None:
         """Add the configs and the stores of the `written` entries, and give all clusters their racks."""
@@ -239,6 +249,10 @@ class Resolver:
             from momlint.model.topology.resolution.clusters import add_stores
 
             add_stores(self._context, topology, written, locate)
+        if self._linking is not None and any(cluster.is_external for cluster in topology.clusters):
+            from momlint.model.topology.resolution.external_clusters import add_external_topics
+
+            add_external_topics(self._context, topology, written, self._linking[1])
         has_domains = topology.tolerate and topology.tolerate.domain_counts
         if topology.clusters and (topology.groups or topology.colours or has_domains):
             from momlint.model.topology.resolution.racks import with_racks
@@ -250,6 +264,8 @@ class Resolver:
         if any(topic.config for topic in written) and "brokers" not in self._context.incomplete:
             from momlint.model.topology.resolution.configs import add_configs
 
+            if locate is None and self._linking is not None and self._has_external_brokers():
+                topology.configures_only_external, locate = True, self._linking[1]
             add_configs(self._context, topology, written, locate)
 
     def _resolve_brokers(self, names: NodeNames, clusters: Sequence[Cluster]) -> BrokerResolver:

@@ -388,7 +388,7 @@ def _deployed_cluster_in(context: ResolutionContext, topology: Topology, noun: s
     labelled = {topology.brokers[broker].id for group in groups for broker in group.brokers}
     placed = {member for group in groups for member in group.members}
     by_design = set()
-    for name, cluster in placed_by_design(context, topology.clusters).items():
+    for name, cluster in placed_by_design(context, topology.clusters, noun).items():
         if all(getattr(member.entry, noun) for member in context.origins.members[name]):
             by_design.add(cluster.name)
     for cluster in topology.clusters:
@@ -452,7 +452,7 @@ def resolve_labelled_groups(
         if cluster.is_designed or any(member.zone or member.site for member in cluster.members)
     ]
     members_of = {cluster.name: context.origins.members[cluster.name] for cluster in declared}
-    placed = placed_by_design(context, clusters)
+    placed = placed_by_design(context, clusters, key)
     label_of = {broker.id: getattr(broker, key) for broker in brokers}
     places: dict[str, Place] = {}
     plain: dict[str, list[int]] = defaultdict(list)
@@ -502,16 +502,18 @@ def resolve_labelled_groups(
     return groups
 
 
-def placed_by_design(context: ResolutionContext, clusters: Sequence[Cluster]) -> dict[str, Cluster]:
-    """Return the deployed clusters whose servers take their zones and sites from a design, by their designed names.
+def placed_by_design(context: ResolutionContext, clusters: Sequence[Cluster], key: str) -> dict[str, Cluster]:
+    """Return the deployed clusters whose servers take their ``zone`` or ``site`` from a design, by designed name.
 
-    On Kubernetes, only the rules of placement decide where a server runs.
+    On Kubernetes, only the rules of placement decide where a server runs. Those of an external cluster have no sites.
     """
     if not (context.is_design and context.origins.members):
         return {}
     from momlint.model.topology.resolution.designed_members import deployed_clusters
 
     outside = [cluster for cluster in clusters if cluster.placement is None and not cluster.is_designed]
+    if key == "site":
+        outside += (cluster for cluster in clusters if cluster.is_external and cluster.placement is not None)
     return deployed_clusters(context.origins.members, outside)
 
 

@@ -352,7 +352,7 @@ class _ClassCheck:
         """Return the limits of the topics that hold the class at a spot."""
         if spot not in self._stores:
             broker, name = spot
-            if not self.results.queues.has_files:
+            if not self.results.queues.has_files_of(broker):
                 prefix = self.net.language.text(name.add)
                 designed = self.results.queues.stores.configured(self._requirement, broker, prefix)
                 self._stores[spot] = tuple(topic.limits for topic in designed)
@@ -601,7 +601,14 @@ class Queues:
 
     def depends_on_topics(self, broker: int) -> bool:
         """Return whether the files of a broker, or the ``config`` of a design, give each topic its own limits."""
-        return broker in self.stores.with_topics if self.has_files else bool(self.net.topology.config_locations)
+        if self.has_files_of(broker):
+            return broker in self.stores.with_topics
+        return bool(self.net.topology.config_locations)
+
+    def has_files_of(self, broker: int) -> bool:
+        """Return whether broker files decide the limits at a broker. For an external one, ``config`` may do so."""
+        topology = self.net.topology
+        return self.has_files and not (topology.configures_only_external and topology.brokers[broker].external)
 
     def stream_behind(self, arc: Arc, subject: str | None) -> int | None:
         """Return the node of the deployed stream in which a subject waits while an arc is down, if there is one."""
@@ -668,7 +675,7 @@ class Queues:
             unset = stated or self._default(arc.tail, product, key, is_other_stated=backlog is not None)
             if not stores:
                 limits[key] = unset
-            elif self.has_files:
+            elif self.has_files_of(arc.tail):
                 limits[key] = _lowest([*map(_configured, configured), stated or _NO_LIMIT])
             else:  # A design's `config` replaces only the limits that it states.
                 limits[key] = _lowest([unset if limit is None else _configured(limit) for limit in configured])

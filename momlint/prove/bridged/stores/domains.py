@@ -159,7 +159,7 @@ class DomainSearch:
     def assumed(self) -> Iterator[str]:
         """Yield the conditions that the result assumes under every key."""
         topology = self._net.topology
-        if any(broker.external for broker in topology.brokers):
+        if any(broker.external and number not in self._cluster_at for number, broker in enumerate(topology.brokers)):
             yield "external-brokers-stay-up"
         if self._net.arcs or any(topic.clients for topic in topology.topics):
             yield "clients-rescheduled"

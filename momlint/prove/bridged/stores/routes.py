@@ -21,7 +21,7 @@ from typing import NamedTuple
 from momlint.base.search import reachable
 from momlint.model.bridged.filters import Pattern, Tokens, exactly
 from momlint.model.bridged.network import BridgedNetwork
-from momlint.model.bridged.requirements import Flow, MirroredNames, Requirement, Subscriber
+from momlint.model.bridged.requirements import Flow, MirroredNames, Requirement, Subscriber, has_returned
 from momlint.model.bridged.scenarios import Scenario
 from momlint.model.bridged.stores import ClusterStore, RequiredStores
 from momlint.model.bridged.topic_class import Rewritten
@@ -210,7 +210,9 @@ def passed_topics(
         published = requirement.published(net, next(members_of(followed.publishers)))
         for (broker, name), steps in topic_class.steps.items():
             is_published = name == Rewritten() and followed.publishers >> broker & 1
-            if broker in stores.with_topics and (steps or broker in ends) and not is_published:
+            if is_published or has_returned(net, broker, net.language.text(name.add)):
+                continue
+            if broker in stores.with_topics and (steps or broker in ends):
                 topics = renamed_topics(published, topic_class.example, name, net.language.separator)
                 if (broker, topics) not in seen:
                     seen.add((broker, topics))

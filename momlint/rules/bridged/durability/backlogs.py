@@ -35,6 +35,7 @@ from momlint.model.bridged.limits import most_findings
 from momlint.model.bridged.network import BridgedNetwork
 from momlint.model.facts.amounts import seconds_of
 from momlint.model.facts.backlogs import QUEUE_RULES
+from momlint.model.facts.stores import EXTERNAL_AS_DESIGNED
 from momlint.model.topology.load import LoadedTopology
 from momlint.model.topology.written_entries import topic_label
 from momlint.plan.backlogs import CONDITION, backlog_settings
@@ -120,7 +121,7 @@ def conclude_overflows(context: BridgedContext, overflows: Overflows, *, has_loo
 
 
 def _assumptions(overflows: Overflows) -> Iterator[Conclusion]:
-    rooms = [room for room, _ in overflows.relied_on.values()]
+    queues, rooms = overflows.queues, [room for room, _ in overflows.relied_on.values()]
     if rooms:
         yield Assumed({"declared-traffic", "links-catch-up", "no-byte-limit"})
     for key, room in overflows.sized:
@@ -129,6 +130,8 @@ def _assumptions(overflows: Overflows) -> Iterator[Conclusion]:
         # Without a product, no setting names the limit.
         if room.product not in QUEUE_RULES and room.backlog is not None:
             yield Assumed({CONDITION})
+        if queues.has_files and not queues.has_files_of(room.holder):
+            yield Assumed({EXTERNAL_AS_DESIGNED})
 
 
 def _arriving_backlogs(overflows: Overflows) -> tuple[str, ...]:
