@@ -128,8 +128,9 @@ def _render(
     confirmation = check(future)
     if confirmation.has_failed:
         without_owner = confirmation if future == unedited else check(unedited)
-        if without_owner.has_failed and rendering.printout.refusals_if_failed:
-            write(refusal_text(design.loaded, rendering.printout.refusals_if_failed))
+        of_quorums = rendering.printout.quorum_refusals
+        if refusals := [refusal for cluster, refusal in of_quorums.items() if without_owner.has_lost_quorum(cluster)]:
+            write(refusal_text(design.loaded, refusals))
             return exit_codes.FINDINGS
         if without_owner.has_failed:
             raise own_fault(without_owner)

@@ -149,7 +149,7 @@ class _Printer:
         self.project.items += kafka.server_items(cluster)
         if kept := kept_voters(cluster, NEW_FOLDER):
             self.project.notes.append(kept.note)
-            self.project.refusals_if_failed.append(kept.refusal)
+            self.project.quorum_refusals[cluster.name] = kept.refusal
 
     def _add_server(self, cluster: PlannedCluster, server: PlannedServer, node_id: int, voters: Sequence[str]) -> None:
         release = _release(server)

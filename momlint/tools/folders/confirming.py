@@ -20,6 +20,7 @@ from typing import Final, NamedTuple
 from momlint.findings import Report, Severity
 from momlint.findings.settings import Setting
 from momlint.findings.verdict import Status
+from momlint.model.facts.stores import KAFKA_METADATA_LOG
 from momlint.model.topology.load import LoadedTopology
 from momlint.model.topology.named_files import digest_of_design
 from momlint.model.written_files import COMPOSE, LIST_FILE, FileList
@@ -52,6 +53,11 @@ class Confirmation(NamedTuple):
         """Return whether the files are wrong. Without a proof and an error, a reader could not analyse a part."""
         has_error = any(finding.severity is Severity.ERROR for finding in self.report.findings)
         return has_error or bool(self.report.failures) or self.report.verdict.status is Status.FAILED
+
+    def has_lost_quorum(self, cluster: str) -> bool:
+        """Return whether a finding says that a failure stops the quorum of a Kafka cluster's controllers."""
+        stopped = (finding.data for finding in self.report.findings if finding.code == "MOM504")
+        return any((data.get("cluster"), data.get("store")) == (cluster, KAFKA_METADATA_LOG) for data in stopped)
 
     def with_real_paths(self, text: str) -> str:
         """Return a text about the copy as one about the user's files."""

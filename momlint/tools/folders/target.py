@@ -71,8 +71,8 @@ class Printout(ABC):
     kinds: Sequence[Kind] = ()
     #: These take the place of the verdict's settings with the same names, which know nothing of an earlier plan.
     client_settings: Sequence[Setting] = ()
-    #: Where the files differ from the design to keep data. If their check then fails, these say why.
-    refusals_if_failed: list[Refusal] = field(default_factory=list)
+    #: The refusal that is due if the check fails on a quorum, for each cluster that keeps its earlier controllers.
+    quorum_refusals: dict[str, Refusal] = field(default_factory=dict)
     #: Sentences for the user, such as the links that were left out.
     notes: list[str] = field(default_factory=list)
     #: The first text of each file of the owner. A run creates a missing one, and never changes one.

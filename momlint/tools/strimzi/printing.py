@@ -147,7 +147,7 @@ class _Printer:
         items += strimzi.created_items(cluster, self._incoming[cluster.name], self._mirrors, earlier)
         if kept := kept_voters(cluster, strimzi.NEW_CLUSTER):
             self.resources.notes.append(kept.note)
-            self.resources.refusals_if_failed.append(kept.refusal)
+            self.resources.quorum_refusals[cluster.name] = kept.refusal
 
         self._add_file(
             site,

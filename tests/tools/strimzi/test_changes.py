@@ -4,6 +4,7 @@ from pathlib import Path
 
 import pytest
 
+from momlint.tools.folders.confirming import check_files
 from tests.tools.compose.designs import contents
 from tests.tools.compose.kafka_files import SAFE, design
 from tests.tools.strimzi.designs import ONE_CLUSTER, TWO_SITES, edited, may, render, resources, spec, written
@@ -190,3 +191,37 @@ def test_a_further_zone_does_not_spread_the_existing_replicas(run):
     written(run, grown)
     code, output, _ = render(run, grown + "failures: {tolerate: {zones: 1}}\n")
     assert (code, "they stay in 2 zones" in output) == (1, True), output
+
+
+ONE_CONTROLLER = f"""\
+momlint: 1
+routing: {{product: kafka}}
+topics:
+  orders: {{publishers: [main], subscribers: [main], {SAFE}}}
+brokers:
+  kafka-a: {{cluster: main, zone: a, rack: a, {BOTH_ROLES}}}
+  kafka-b: {{cluster: main, zone: b, rack: b, roles: [broker]}}
+  kafka-c: {{cluster: main, zone: c, rack: c, roles: [broker]}}
+"""
+
+
+@pytest.mark.parametrize("key", ["brokers", "zones"])
+def test_a_tolerance_that_needs_further_controllers_is_refused(run, key):
+    written(run, ONE_CONTROLLER)
+    further = "".join(f"  more-{zone}: {{cluster: main, zone: {zone}, rack: {zone}, {BOTH_ROLES}}}\n" for zone in "bc")
+    ran = render(run, f"{ONE_CONTROLLER}{further}failures: {{tolerate: {{{key}: 1}}}}\n")
+    assert "the proof needs further controllers" in ran.out
+
+
+def test_another_fault_of_the_files_is_not_blamed_on_the_kept_controllers(run, monkeypatch):
+    written(run, ONE_CLUSTER)
+
+    def check_without_topic(loaded, folder, files, **options):
+        faulty = {path: content.replace(b"orders", b"others") for path, content in files.items()}
+        return check_files(loaded, folder, faulty, **options)
+
+    assert "keeps the controllers" in written(run, FOUR_CONTROLLERS)
+    monkeypatch.setattr("momlint.cli.converting.folders.check_files", check_without_topic)
+    ran = render(run, FOUR_CONTROLLERS)
+    assert "this is a fault in momlint" in ran.err
+    assert "further controllers" not in ran.out + ran.err

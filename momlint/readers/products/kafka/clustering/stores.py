@@ -8,7 +8,16 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Sequence
 
-from momlint.model.facts.stores import MANAGED_KAFKA, Cluster, ClusterMember, Coordinator, Store, StoreSetting, majority
+from momlint.model.facts.stores import (
+    KAFKA_METADATA_LOG,
+    MANAGED_KAFKA,
+    Cluster,
+    ClusterMember,
+    Coordinator,
+    Store,
+    StoreSetting,
+    majority,
+)
 from momlint.model.network.broker import Broker
 from momlint.model.network.clusters import node_names
 from momlint.model.network.network import Network
@@ -147,7 +156,7 @@ def _controllers(replication: ClusterReplication) -> Store | None:
     if ids:
         advice += f" and list them in `{voters.name}`"
     return Store(
-        "__cluster_metadata",
+        KAFKA_METADATA_LOG,
         "controllers' log",
         location,
         copies=copies,
