@@ -56,7 +56,7 @@ _JUDGEMENTS = {
         rf"{_MIRROR}sourceConnector\.config\.(replication\.factor|refresh\.)": "it is listed if the proof needs it",
         rf"{_MIRROR}\w+\.autoRestart:": "a link is assumed to run; without this, a person restarts a failed task",
         r"KafkaMirrorMaker2 \S+\.trustedCertificates: .*-login": "a link is assumed to connect to an external cluster",
-        r"KafkaMirrorMaker2 \S+\.(podAntiAffinity:|matchLabels:)": "the workers are assumed to be in several places",
+        r"KafkaMirrorMaker2 \S+\.matchLabels:": "the workers are assumed to be in several places",
     },
 }
 
