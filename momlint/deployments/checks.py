@@ -33,9 +33,7 @@ class ConfiguredPasses(DeploymentPasses):
                 from momlint.deployments.closed_topics import add_closed_topics
 
                 add_closed_topics(result, part, loaded, opened, options)
-                if any(
-                    broker.family.name == "kafka" for broker in opened.joined[loaded.index].network.brokers.values()
-                ):
+                if loaded.topology.syntax_facts.has_topic_logs:
                     from momlint.deployments.unapplied_resources import add_unapplied_resources
 
                     add_unapplied_resources(result, part, loaded, opened, options)

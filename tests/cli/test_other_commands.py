@@ -210,13 +210,8 @@ def test_the_rendered_script_agrees_with_check(run: Run) -> None:
 
 def test_languages_that_do_not_exist(run: Run) -> None:
     ran = run("render", "good.mom.yaml", "--to", "smt")
-    assert (
-        ran.code,
-        "--to must be one of smv, smt2, graphml, cub, yaml, compose, not 'smt'; did you mean `smt2`?" in ran.err,
-    ) == (
-        2,
-        True,
-    )
+    assert ran.code == 2
+    assert "must be one of smv, smt2, graphml, cub, yaml, compose, strimzi, not 'smt'; did you mean `smt2`?" in ran.err
 
 
 SPECS = """\
