@@ -85,10 +85,10 @@ def test_a_flow_that_keeps_all_names_cannot_use_the_state_of_another():
 @pytest.mark.parametrize(
     ("cluster", "grant", "lacking"),
     [
-        ("east", "Read", "read the topic `orders`"),
-        ("west", "Write,Create,Alter", "write to the topic `east.orders`"),
-        ("west", "group literal east-mm2", "read the group `east-mm2`"),
-        ("east", "", "read the topic `orders`"),
+        ("east", "Read", "`Read` on the topic `orders`"),
+        ("west", "Write,Create,Alter", "`Write` on the topic `east.orders`"),
+        ("west", "group literal east-mm2", "`Read` on the group `east-mm2`"),
+        ("east", "", "`Read` on the topic `orders`"),
     ],
 )
 @pytest.mark.sample(2)
@@ -97,7 +97,7 @@ def test_a_flow_without_a_grant_fails(cluster, grant, lacking):
     for line in plan_lines(cluster, "allow"):
         if LINK in line and grant in line:
             replace(f"{cluster}/plan.txt", line, "")
-    assert any(finding.code == "MOM808" and lacking in finding.message for finding in errors())
+    assert any(finding.code == "MOM855" and lacking in finding.help for finding in errors())
 
 
 @pytest.mark.parametrize(

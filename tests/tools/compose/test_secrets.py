@@ -29,7 +29,7 @@ def written(hosts=("hub",), shops=("shop-1",), settings="port=19000\n"):
     services += (Service(name, "image", secrets=[LINK], random_variables={"COOKIE": "shop"}) for name in shops)
     clients = [Client(APPLICATION, {"settings": settings}), Client(Certificate(OPERATOR))]
     folder = Folder("deploy")
-    update = secrets_update(folder, Project("", services, clients=clients))
+    update = secrets_update(folder, Project("", services=services, clients=clients))
     write_secrets(folder, update)
     return update
 
@@ -133,7 +133,7 @@ def test_a_key_store_follows_its_certificate():
         certificate = Certificate(server_login("hub"), hosts, is_self_signed=True)
         secrets = [certificate, KeyStore(certificate, "STORE")]
         service = Service("hub", "image", secrets=secrets, random_variables={"STORE": "hub"})
-        write_secrets(Folder("deploy"), secrets_update(Folder("deploy"), Project("", [service])))
+        write_secrets(Folder("deploy"), secrets_update(Folder("deploy"), Project("", services=[service])))
         listing = f"pkcs12 -in {SERVER.with_suffix('.p12')} -nokeys -passin pass:{variables('hub')['STORE']}"
         stored = subprocess.check_output([program("openssl"), *listing.split()], text=True)
         return [text[text.index("-----BEGIN CERTIFICATE") :] for text in (stored, SERVER.read_text())]
