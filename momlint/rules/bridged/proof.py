@@ -205,7 +205,8 @@ def _checked_properties(
     topology: Topology, total: Checked, *, has_subscriptions: bool, has_tolerant_level: bool
 ) -> list[Property]:
     has_routes = has_subscriptions or total.required_routes
-    has_failures = total.scenarios or total.domain_outages or has_tolerant_level
+    # The loss of a machine or zone counts only if a route must survive it. Each entry may have `tolerate: none`.
+    has_failures = total.scenarios or any(total.domain_outages.values()) or has_tolerant_level
     has_budget = any(topic.has_latency_budget or topic.max_hops is not None for topic in topology.topics)
     checked = {
         Property.LOOP_FREEDOM: topology.links,

@@ -48,6 +48,27 @@ topics: {orders: {publishers: [shop], subscribers: [partner], arrives_as: shop.o
     assert round_trip(text, tmp_path, target)[:2] == ("confirmed", ())
 
 
+@pytest.mark.parametrize("target", TARGETS)
+@pytest.mark.parametrize(("tolerate", "is_tolerant"), [("none", False), ("{zones: 1}", True)], ids=["none", "zones"])
+def test_fault_tolerance_is_claimed_only_if_a_route_must_survive_a_zone(tolerate, is_tolerant, target, tmp_path):
+    text = f"""\
+momlint: 1
+routing: {{product: kafka}}
+brokers:
+  "hub-{{z}}": {{for_each: {{z: [a, b, c]}}, cluster: hub, zone: "{{z}}"}}
+  lake: {{}}
+links: [{{from: lake, to: hub}}]
+topics:
+  clicks: {{publishers: [hub], subscribers: [hub], replicas: 3, min_insync_replicas: 2, tolerate: {tolerate}}}
+  private: {{publishers: [hub], never: [lake]}}
+failures: {{tolerate: {{zones: 1}}}}
+"""
+    assert round_trip(text, tmp_path, target)[:2] == ("confirmed", ())
+    verdict = check(tmp_path).verdict
+    assert ("fault-tolerance" in {entry.name for entry in verdict.properties}) == is_tolerant
+    assert ("load-after-failure" in {limit.name for limit in verdict.limits}) == is_tolerant
+
+
 def test_a_moved_subscriber_needs_the_retention_only_of_the_topics_that_get_its_records(tmp_path):
     # The wildcard lets `west` create topics, which have the default retention and may match `*stock` too.
     text = """\
