@@ -196,7 +196,7 @@ def _counted_nodes(topology: Topology) -> Proof:
     if topology.tolerate is not None:
         for brokers in topology.tolerate.unprotected_entries.values():
             proof.unprotected += tuple(names.shown(topology.brokers[number].id) for number in brokers)
-    proof.unprotected += tuple(cluster.name for cluster in topology.clusters if cluster.is_unprotected)
+    proof.unprotected += topology.unprotected_clusters
     return proof
 
 

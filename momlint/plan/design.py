@@ -270,6 +270,24 @@ def broker_refusals(design: Design, implemented: Collection[str] = ()) -> Iterat
                 yield Refusal(server.place.below(key).key, f"no file of `{product}` can implement `{key}`", advice)
 
 
+def failure_refusals(design: Design) -> Iterator[Refusal]:
+    """Yield a refusal for each item of a group or scenario that names a server of an external cluster.
+
+    The check of the files counts such a cluster as one broker, unless `external_clusters` takes it from the design.
+    """
+    topology, origins = design.topology, design.loaded.origins
+    if topology.clustering.has_external_members:
+        return
+    cluster_of: dict[str, str] = {}
+    for broker in topology.brokers:
+        if broker.external:
+            cluster_of.update((member.name, broker.id) for member in origins.members.get(broker.id, ()))
+    for place, item in design.loaded.failure_items():
+        if (cluster := cluster_of.get(item)) is not None:
+            reason = f"momlint cannot check the files against the loss of `{item}`, because `{cluster}` is external"
+            yield Refusal(place, reason, f"remove this item, or write `{cluster}` to let the whole cluster fail")
+
+
 def _changed_guard(design: Design) -> Place | None:
     """Return the place of ``routing.guard``, if it differs from the product's own."""
     forwarding = design.topology.forwarding

@@ -115,7 +115,7 @@ class ClientLosses:
         with_sites = (number for number, broker in enumerate(topology.brokers) if broker.member_sites)
         self._members = {*declared_members(topology), *with_sites}
         self._peers = ClusterMembership(topology.brokers, topology.clusters).peers
-        self._accepted = {cluster.name for cluster in topology.clusters if cluster.is_unprotected}
+        self._accepted = set(topology.unprotected_clusters)
         #: The group of the zone of each plain broker, or of the deployed cluster that runs a broker.
         self._zones: dict[int, int] = {}
         for number, group in enumerate(topology.groups):

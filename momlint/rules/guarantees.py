@@ -409,7 +409,7 @@ class _Collector:
         topology = self._topology
         entries = topology.tolerate.unprotected_entries.values() if topology.tolerate else ()
         brokers = {broker for selected in entries for broker in selected}
-        clusters = {cluster.name for cluster in topology.clusters if cluster.is_unprotected}
+        clusters = set(topology.unprotected_clusters)
         if clusters:
             brokers.update(number for number, broker in enumerate(topology.brokers) if broker.id in clusters)
         holders, stored = self._deployed_holders() if topology.streams else self._unprotected_streams(brokers)

@@ -337,8 +337,10 @@ class FailureComparison:
 
     def _newly_accepted_clusters(self) -> Iterator[Weakening]:
         """Yield the clusters whose loss in a scenario ``unprotected`` newly accepts. That needs no ``tolerate``."""
-        protected = {cluster.name for cluster in self._old.clusters if not cluster.is_unprotected}
-        names = [cluster.name for cluster in self._new.clusters if cluster.is_unprotected and cluster.name in protected]
+        protected = {cluster.name for cluster in self._old.clusters}
+        protected.update(broker.id for broker in self._old.brokers if broker.external and broker.member_sites)
+        protected.difference_update(self._old.unprotected_clusters)
+        names = [name for name in self._new.unprotected_clusters if name in protected]
         if names and self._old.may_lose_brokers:
             message = phrase("newly-unprotected", brokers=listed(names))
             yield Weakening("new-exception", message, self._section("failures.unprotected"), "unprotected", len(names))
@@ -455,7 +457,7 @@ def exposed_streams(old: LoadedTopology, new: LoadedTopology) -> Iterator[Weaken
 
 
 def _unprotected(topology: Topology) -> set[str]:
-    return {cluster.name for cluster in topology.clusters if cluster.is_unprotected}
+    return set(topology.unprotected_clusters)
 
 
 def _origins(topology: Topology, key: str) -> set[str]:

@@ -38,6 +38,10 @@ class Clustering(NamedTuple):
     forwards_without_quorum: bool = False
     #: Whether a store drops a message after too many redeliveries, by default.
     limits_deliveries: bool = False
+    #: Whether the check of a design's files can take the members and stores of an external cluster from the design.
+    #: That is sound only if no file decides which members a link or client reaches, or how the stores are replicated.
+    #: A RabbitMQ upstream lists its URIs and its ``queue-type``, and a NATS leaf node lists its URLs.
+    has_external_members: bool = False
     #: The conditions of a proof about any cluster, and about one with links.
     assumes: tuple[str, ...] = ()
     links_assume: tuple[str, ...] = ()
@@ -54,6 +58,7 @@ CLUSTERING: Final[Mapping[str, Clustering]] = {
         deals_to_racks=True,
         shares_topics=True,
         shares_flows=True,
+        has_external_members=True,
         assumes=("acks-all", "topics-as-designed"),
         links_assume=("mirror-workers",),
     ),

@@ -11,7 +11,7 @@ columns. A `Draft` is a finding at a place, and `LoadedTopology.problem` gives i
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
@@ -22,6 +22,7 @@ from momlint.model.topology.configuration import DesignedNetwork, LoweredConfigu
 from momlint.model.topology.resolved import Broker, Topology
 from momlint.model.topology.rows import USED_BY_ENTRY
 from momlint.model.topology.short_forms.origins import Origins
+from momlint.model.topology.spellings import SCENARIO_KEYS
 from momlint.model.topology.validation.validate import ValidatedDocument, only_accepts_losses
 from momlint.source import Document, ScalarNode, Source, inside
 
@@ -105,6 +106,22 @@ class LoadedTopology:
             links = (checked.model and checked.model.links) or ()
             for position, entry in zip(checked.kept.get(("links",), range(len(links))), links, strict=True):
                 yield Place(number, ("links", position)), entry
+
+    def failure_items(self) -> Iterator[tuple[Place, str]]:
+        """Yield the items of the groups and of the scenarios in the long form, each with its place."""
+        for number, checked in enumerate(self.checked):
+            if checked.model is None:
+                continue
+            sections: dict[tuple[str, ...], Mapping[str, Sequence[str] | None] | None] = {
+                ("groups",): checked.model.groups
+            }
+            if checked.model.failures is not None:
+                sections.update({("failures", key): getattr(checked.model.failures, key) for key in SCENARIO_KEYS})
+            for section, lists in sections.items():
+                for name, written in (lists or {}).items():
+                    path, items = (*section, name), written or ()
+                    for position, item in zip(checked.kept.get(path, range(len(items))), items, strict=True):
+                        yield Place(number, (*path, position)), item
 
     def reading_order(self, place: Place) -> int:
         """Return a number that sorts places by the order in which their files were read."""

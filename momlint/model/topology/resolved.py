@@ -621,6 +621,8 @@ class Topology:
     config_locations: Mapping[Place, Location] = field(default_factory=dict, compare=False)
     #: Whether those values count only at the external brokers, because broker files decide for the others.
     configures_only_external: bool = field(default=False, compare=False)
+    #: The external clusters that count as one broker beside a design's files, and whose loss the design accepts.
+    unprotected_external: tuple[str, ...] = ()
     #: The connections of the applications that use the brokers.
     client_hops: Sequence[ClientHop] = ()
     #: The nouns and deployed names that broker configuration states.
@@ -683,6 +685,11 @@ class Topology:
     def unprotected(self) -> frozenset[int]:
         """Return the brokers that a tolerated failure may cut off."""
         return frozenset() if self.tolerate is None else self.tolerate.unprotected
+
+    @property
+    def unprotected_clusters(self) -> tuple[str, ...]:
+        """Return the names of the clusters whose loss the topology file accepts, also in a scenario."""
+        return (*(cluster.name for cluster in self.clusters if cluster.is_unprotected), *self.unprotected_external)
 
     @property
     def streams(self) -> dict[str, StreamFacts]:

@@ -35,6 +35,7 @@ from momlint.plan.design import (
     Refusal,
     Server,
     broker_refusals,
+    failure_refusals,
     foreign_keys,
     image_refusals,
     is_left_out,
@@ -293,6 +294,7 @@ def left_out_connections(plan: NatsPlan) -> list[Connection]:
 def nats_refusals(plan: NatsPlan) -> Iterator[Refusal]:
     """Yield each key that cannot be written."""
     yield from broker_refusals(plan.design)
+    yield from failure_refusals(plan.design)
     yield from image_refusals(plan.design, NATS)
     for supercluster in plan.superclusters:
         for cluster in supercluster.clusters:

@@ -26,6 +26,7 @@ from momlint.plan.design import (
     Refusal,
     Server,
     broker_refusals,
+    failure_refusals,
     foreign_keys,
     is_host_name,
     servers_of,
@@ -190,6 +191,7 @@ def _federation_refusals(design: Design, planned: PlannedLink) -> Iterator[Refus
 def design_refusals(design: Design, links: Sequence[PlannedLink]) -> Iterator[Refusal]:
     """Yield the refusals of the brokers and the topics, and those that concern several of the written `links`."""
     yield from broker_refusals(design, implemented=("guard", "transit"))
+    yield from failure_refusals(design)
     yield from _guard_refusals(design)
     yield from _transit_refusals(design, links)
     yield from _choice_refusals(links)

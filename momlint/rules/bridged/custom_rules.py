@@ -129,7 +129,8 @@ def survives(policy: CustomRule, outcomes: Outcomes) -> Iterator[Draft]:
     topology = with_further_failures(outcomes.net.topology, tolerate)
     # `unprotected` exempts nothing from a rule. The rule's `tolerate` has no such brokers, and nor may the clusters.
     clusters = tuple(cluster._replace(is_unprotected=False) for cluster in topology.clusters)
-    whole = outcomes.of(net_of(replace(topology, tolerate=tolerate, colours=(), clusters=clusters)))
+    protected = replace(topology, tolerate=tolerate, colours=(), clusters=clusters, unprotected_external=())
+    whole = outcomes.of(net_of(protected))
     entries = {topic.name: topic for topic in selected_entries(policy, whole.net)}
     search = RuleSearch(whole, map(_without_budgets, required_routes(policy, whole, entries)))
     search.outcomes.entries = frozenset(entries)

@@ -4,6 +4,8 @@
 
 No file shows these servers or their topics. The proof takes both from the design, and the verdict names that
 assumption. The records have the form of a deployed cluster, so the same checks judge all clusters of the topology.
+
+The external cluster of a product without `Clustering.has_external_members` counts as one broker.
 """
 
 from __future__ import annotations
@@ -36,7 +38,7 @@ if TYPE_CHECKING:
 
 def external_clusters(context: ResolutionContext, deployed: Sequence[Cluster], locate: Locate) -> list[Cluster]:
     """Return the external clusters that are not among the `deployed` ones. They have no topics yet."""
-    if not clustering_of(context.product).shares_topics:
+    if not clustering_of(context.product).has_external_members:
         return []
     names: set[str] = set()
     for number, model in context.models:
@@ -48,6 +50,15 @@ def external_clusters(context: ResolutionContext, deployed: Sequence[Cluster], l
     is_placed = any(cluster.placement is not None for cluster in deployed)
     declared = declared_clusters(context, locate)
     return [_as_deployed(cluster, is_placed=is_placed) for cluster in declared if cluster.name in names]
+
+
+def unprotected_external(context: ResolutionContext, topology: Topology) -> tuple[str, ...]:
+    """Return the ``unprotected`` external clusters that count as one broker, so that no `Cluster` has that mark."""
+    failures = [model.failures for _, model in context.models if model.failures]
+    unprotected = {name for section in failures for name in section.unprotected or ()}
+    described = {cluster.name for cluster in topology.clusters}
+    names = unprotected.intersection(context.origins.members) - described
+    return tuple(broker.id for broker in topology.brokers if broker.external and broker.id in names)
 
 
 def _as_deployed(cluster: Cluster, *, is_placed: bool) -> Cluster:

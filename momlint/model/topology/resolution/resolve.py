@@ -253,6 +253,10 @@ class Resolver:
             from momlint.model.topology.resolution.external_clusters import add_external_topics
 
             add_external_topics(self._context, topology, written, self._linking[1])
+        if self._has_external_brokers():
+            from momlint.model.topology.resolution.external_clusters import unprotected_external
+
+            topology.unprotected_external = unprotected_external(self._context, topology)
         has_domains = topology.tolerate and topology.tolerate.domain_counts
         if topology.clusters and (topology.groups or topology.colours or has_domains):
             from momlint.model.topology.resolution.racks import with_racks
