@@ -10,6 +10,7 @@ import pytest
 from momlint.report.schema import diff_schema
 from tests.deployments.changes.effects.histories import commit
 from tests.support.repositories import run, write
+from tests.tools.compose.designs import with_external_cluster
 
 pytestmark = [
     pytest.mark.slow,
@@ -124,6 +125,16 @@ def test_an_unprotected_broker_is_an_exception():
     edit("topology.yaml", '{between: ["shop-*",', "{between: [shop-3, hub-a], latency_ms: 5}, {between: [{tag: big},")
     edit("topology.yaml", "failures:", "failures:\n  unprotected: [shop-3]")
     assert weaker_promises() == ["`unprotected` now lets a tolerated failure cut off `shop-3`"]
+
+
+def test_an_unprotected_external_cluster_is_an_exception():
+    write({"topology.yaml": with_external_cluster("rabbitmq", "failures: {scenarios: {repair: [lake-a]}}")})
+    assert run("render", "--to", "compose", "-o", "deploy")[0] == 0
+    edit("topology.yaml", "failures:", "deployment: deploy\ndesign: true\nfailures:")
+    commit()
+    edit("topology.yaml", "[lake-a]}", "[lake-a], outage: [core]}, unprotected: [core]")
+    assert run("render", "--to", "compose", "-o", "deploy")[0] == 0
+    assert weaker_promises() == ["`unprotected` now lets a tolerated failure cut off `core`"]
 
 
 def test_the_topology_file_of_a_deployment_is_compared():

@@ -36,3 +36,26 @@ def commit():
     subprocess.run(["git", "add", "--all"], check=True)
     author = "-c", "user.name=test", "-c", "user.email=test@example.org", "-c", "commit.gpgsign=false"
     subprocess.run(["git", *author, "commit", "--quiet", "--message", "Render"], check=True)
+
+
+_EXTERNAL_LINKS = {
+    "nats": "{between: [lake, core], kind: leaf}",
+    "rabbitmq": "{from: core, to: lake, kind: federation}",
+}
+_REPLICAS = {"nats": "", "rabbitmq": ", replicas: 3"}
+
+
+def with_external_cluster(product, failures):
+    """Return a design with the external cluster `core`. Its `failures` start on line 10."""
+    return f"""\
+momlint: 1
+routing: {{product: {product}}}
+brokers:
+  "core-{{z}}": {{for_each: {{z: [a, b, c]}}, cluster: core, site: core, external: true, hosts: ["core-{{z}}.example"]}}
+  "lake-{{z}}": {{for_each: {{z: [a, b, c]}}, cluster: lake, site: lake}}
+links: [{_EXTERNAL_LINKS[product]}]
+topics:
+  orders: {{publishers: [core], subscribers: [lake]{_REPLICAS[product]}}}
+  stock: {{publishers: [lake], subscribers: [lake]{_REPLICAS[product]}}}
+{failures}
+"""

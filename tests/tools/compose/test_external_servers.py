@@ -6,28 +6,9 @@ import pytest
 
 from momlint.findings.verdict import Status
 from tests.deployments.designs.round_trip import COMPARED, check
-from tests.tools.compose.designs import render
+from tests.tools.compose.designs import render, with_external_cluster
 
-LINKS = {"nats": "{between: [lake, core], kind: leaf}", "rabbitmq": "{from: core, to: lake, kind: federation}"}
-REPLICAS = {"nats": "", "rabbitmq": ", replicas: 3"}
-
-pytestmark = [pytest.mark.slow, pytest.mark.parametrize("product", LINKS)]
-
-
-def design(product, failures):
-    """Return a design whose `failures` start on line 10."""
-    return f"""\
-momlint: 1
-routing: {{product: {product}}}
-brokers:
-  "core-{{z}}": {{for_each: {{z: [a, b, c]}}, cluster: core, site: core, external: true, hosts: ["core-{{z}}.example"]}}
-  "lake-{{z}}": {{for_each: {{z: [a, b, c]}}, cluster: lake, site: lake}}
-links: [{LINKS[product]}]
-topics:
-  orders: {{publishers: [core], subscribers: [lake]{REPLICAS[product]}}}
-  stock: {{publishers: [lake], subscribers: [lake]{REPLICAS[product]}}}
-{failures}
-"""
+pytestmark = [pytest.mark.slow, pytest.mark.parametrize("product", ["nats", "rabbitmq"])]
 
 
 @pytest.mark.parametrize(
@@ -42,7 +23,7 @@ topics:
     ids=["group", "scenario", "colour", "pattern", "site"],
 )
 def test_the_failure_of_an_external_server_is_refused_at_its_item(run, product, failures, item):
-    ran = render(run, design(product, failures))
+    ran = render(run, with_external_cluster(product, failures))
     assert ran.code == 1
     assert "cannot check the files against the loss of `core-a`, because `core` is external" in ran.out
     assert f"topology.yaml:10:{failures.index(item) + 1}\n" in ran.out
@@ -59,12 +40,12 @@ def test_the_failure_of_an_external_server_is_refused_at_its_item(run, product, 
     ids=["whole cluster", "written server"],
 )
 def test_other_failures_beside_an_external_cluster_are_written(run, product, failures):
-    ran = render(run, design(product, failures))
+    ran = render(run, with_external_cluster(product, failures))
     assert ran.code == 0, ran.out + ran.err
 
 
 def test_the_files_accept_the_loss_of_an_external_cluster_only_if_it_is_unprotected(run, product):
-    accepted = design(product, "failures: {scenarios: {repair: [core]}, unprotected: [core]}")
+    accepted = with_external_cluster(product, "failures: {scenarios: {repair: [core]}, unprotected: [core]}")
     assert render(run, accepted).code == 0
     Path("topology.yaml").write_text(accepted + COMPARED)
     verdict = check(Path.cwd()).verdict
