@@ -29,6 +29,9 @@ _EARLY_DIAL = re.compile(
     r"Error (?:trying to connect|connecting to explicit gateway|creating bridge|resolving bridge address)"
     r"|RegistrationResponseHandler: channel manager timed out"
 )
+#: A shovel's early dial ends its Erlang process, and its supervisor then reports that in many lines.
+_REFUSED_SHOVEL = re.compile(r"(<[\d.]+>) Shovel .* failed to connect .*\(ECONNREFUSED\)")
+_SHOVEL_SUPERVISOR = re.compile(r"(<[\d.]+>) +supervisor: .*rabbit_shovel_dyn_worker_sup")
 _log = logging.getLogger(__name__)
 
 
@@ -71,8 +74,12 @@ def run_on_docker(history: History, *, most: int | None = 0, is_brief: bool = Fa
 
 def _complaints(logs: Mapping[str, str]) -> Iterator[str]:
     for name, text in logs.items():
+        processes = _REFUSED_SHOVEL.findall(text)
+        if processes:
+            processes += _SHOVEL_SUPERVISOR.findall(text)
         for line in text.splitlines():
-            if _COMPLAINT.search(line) and not _EARLY_DIAL.search(line):
+            is_early = _EARLY_DIAL.search(line) or any(f"] {process} " in line for process in processes)
+            if _COMPLAINT.search(line) and not is_early:
                 yield f"{name}: {line}"
 
 
