@@ -245,7 +245,10 @@ def _add_topic_policies(result: FileResult, opened: Opened, loaded: LoadedTopolo
     for checked in check_policies(loaded, policies, has_all_entries=not (is_damaged(loaded) or is_supplement)):
         code = checked.policy.code
         gaps = [gap for gap in checked.gaps if options.selects_in(loaded.file_of(gap.place), code)]
-        for draft in checked.violations if is_supplement else (*checked.violations, *gaps):
+        drafts = [*checked.violations]
+        if not is_supplement:
+            drafts += gaps
+        for draft in drafts:
             _add_draft(result, loaded, draft, options)
             _cover_last(result, entries.covering(draft.place))
         if checked.selected and not is_supplement:

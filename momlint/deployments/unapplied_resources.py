@@ -108,7 +108,9 @@ class _UnappliedResources:
         """Return the first route that needs each resource."""
         needed: dict[_Unapplied, RouteEnds] = {}
         has_workloads = bool(self._clusters or self._mirrors or self._users)
-        for route in self._routes.required if has_workloads or self._topics else ():
+        if not (has_workloads or self._topics):
+            return needed
+        for route in self._routes.required:
             for resource in (*self._topics_of(route), *(self._workloads_of(route) if has_workloads else ())):
                 needed.setdefault(resource, route)
         return needed
@@ -122,7 +124,9 @@ class _UnappliedResources:
 
     def _topics_of(self, route: RouteEnds) -> Iterator[_Unapplied]:
         """Yield the topics on a route. A wildcard does not need a retired topic that it happens to match."""
-        for held in self._routes.finder.all_stores(route) if self._topics else ():
+        if not self._topics:
+            return
+        for held in self._routes.finder.all_stores(route):
             for node in self._topology.clusters[held.cluster].nodes:
                 topic = self._topics.get(node, {}).get(held.store.name)
                 if topic and not (topic.advice == _MANAGE and route.requirement.topic.is_filter):
@@ -135,9 +139,11 @@ class _UnappliedResources:
             if name in self._clusters:
                 yield self._clusters[name]
         for hop in hops:
+            if not hop.mirror:
+                continue
             if hop.mirror in self._mirrors:
                 yield self._mirrors[hop.mirror]
-            for name in self._users.keys() & self._names((hop.tail, hop.head)) if hop.mirror else ():
+            for name in self._users.keys() & self._names((hop.tail, hop.head)):
                 sessions = (own.session for own in link_sessions(self._network.brokers[hop.mirror]))
                 yield from self._paused(name, logins_of(sessions, self._principals[name]))
         for name in self._users.keys() & self._names(route.publishers):

@@ -53,7 +53,6 @@ def habits_in(text):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("folder", ["momlint", "bench", "scripts"])
-@pytest.mark.sample(1)
 def test_the_source_has_no_bad_habit(folder):
     files = sorted((CHECKOUT / folder).rglob("*.py"))
     assert files

@@ -70,10 +70,12 @@ class Marker(NamedTuple):
 
 def marker_of(layout: Layout, policies: Sequence[CustomRule]) -> Marker:
     """Return the marker for a table and some ``topics-match`` rules."""
-    judged = []
-    for field, text in layout.texts if policies else ():
-        from momlint.model.custom_rules.topic_schemas import schemas_of_field
+    if not policies:
+        return Marker(layout.notes, [])
+    from momlint.model.custom_rules.topic_schemas import schemas_of_field
 
+    judged = []
+    for field, text in layout.texts:
         schemas = schemas_of_field(field, (clause for policy in policies for clause in policy.clauses))
         if field == "name":
             selectors = ("|".join(map(fnmatch.translate, policy.topics.names)) for policy in policies)

@@ -235,9 +235,11 @@ class ClassIndex(ABC):
 
     def topics_like(self, entries: Sequence[tuple[int, AlikeEntry]]) -> Iterator[Members]:
         """Yield all topics of some entries, so that slices can check them. Each comes with the unit of its class."""
+        if not entries:
+            return
         request = [(self.key_of(unit), entry) for unit, entry in entries]
         question = partial(listed_members, request=request, anchors=self.anchors, sources=self.table_files)
-        for answer in self.ask(question, "list the topics of findings") if request else ():
+        for answer in self.ask(question, "list the topics of findings"):
             for members in answer:
                 stems = (name.removeprefix(entries[members.position][1].prefix) for name in members.names)
                 self._learn(zip(members.units, stems, strict=True))

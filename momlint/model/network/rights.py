@@ -173,7 +173,8 @@ class ClientRights(NamedTuple):
     def allows_some(self, direction: Direction, filter_: str) -> bool:
         """Return whether some login may use some topic of a filter."""
         matching = self.matching_grants(direction, filter_) if self.matching_grants else None
-        for name in self.logins if matching is None else filter(self.logins.__contains__, matching):
+        names = self.logins if matching is None else filter(self.logins.__contains__, matching)
+        for name in names:
             grants = tuple(self.grants(name, direction) if matching is None else matching[name])
             need = RequiredRight(tuple({grant.action for grant in grants}), filter_, "", "")
             if not Login(self.at, "", (need,), grants, self.syntax.covers, self.syntax.intersection).missing:

@@ -81,7 +81,9 @@ def config_faults(design: Design) -> list[Draft]:
 def _unused_configs(design: Design, uses: TopicUses) -> Iterator[Draft]:
     """Warn of each ``config`` for a topic that no cluster has. A design without any topic is only a draft."""
     names = {name for use in uses.clusters.values() for name in use.topics}
-    for entry in design.topology.definitions if names else ():
+    if not names:
+        return
+    for entry in design.topology.definitions:
         if entry.config and not (entry.is_filter or entry.filter in names):
             message = phrase("idle-key", key="config", why=phrase("topic-in-no-cluster", topic=entry.filter))
             help_ = "give the entry its `publishers`, or correct its name"

@@ -132,10 +132,13 @@ class TopicUses:
             for name in self._configs.named(ends.filter, after):
                 self._sources[target, after + name].add((source, before + name))
                 self._published[target, after + name] = name
-        for home in ends.requirement.publishers if ends.publisher_standbys else ():
+        if not ends.publisher_standbys:
+            return
+        for home in ends.requirement.publishers:
             for standby in self._finder.standbys([home], "publishers", ends.tolerate):
-                for name in self._configs.named(ends.filter) if standby in ends.publisher_standbys else ():
-                    self._sources[standby, name].add((home, name))
+                if standby in ends.publisher_standbys:
+                    for name in self._configs.named(ends.filter):
+                        self._sources[standby, name].add((home, name))
 
     def _add_durable_hops(
         self, ends: RouteEnds, hops: Sequence[Hop], held: Mapping[tuple[int, Tokens], Sequence[PlannedTopic]]

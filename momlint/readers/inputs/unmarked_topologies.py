@@ -68,7 +68,8 @@ def _has_foreign_entry(root: Node | None) -> bool:
         return False
     value = entry.value
     # A list of mappings may be the rules of a label, and its keys then count like those of one mapping.
-    inner = {key for node in (value.items if isinstance(value, SequenceNode) else [value]) for key in _keys_of(node)}
+    nodes = value.items if isinstance(value, SequenceNode) else [value]
+    inner = {key for node in nodes for key in _keys_of(node)}
     outer = _keys_of(root) - {"momlint"}
     if not _OWN_SECTIONS.isdisjoint(inner | outer):
         return False

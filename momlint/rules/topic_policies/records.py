@@ -148,9 +148,9 @@ class _Entries:
         """Return the brokers at which a topic is published. The name of a mirror has only its own publishers."""
         entries = self.by_filter.get(text, []) if self.is_renamed(text) else self.covering(text)
         brokers = [broker for entry in entries for broker in entry.publishers]
-        for interest in () if brokers or self.is_renamed(text) else self._topology.publications or ():
-            if covers(interest.filter, text, self._syntax):
-                brokers.append(interest.broker)
+        if not (brokers or self.is_renamed(text)):
+            publications = self._topology.publications or ()
+            brokers = [interest.broker for interest in publications if covers(interest.filter, text, self._syntax)]
         return [*dict.fromkeys(brokers)]
 
     def is_renamed(self, text: str) -> bool:
@@ -364,7 +364,9 @@ def _entries_of(definition: Definition, entries: _Entries, topology: Topology) -
     """Return the entries that name a store. Without any, return those about the topics that enter it."""
     name = definition.store.name
     concerned = [*entries.by_queue.get(name, ()), *entries.covering(_glob_of(name) or name)]
-    for syntax, pattern in definition.inlets if not entries.by_queue.get(name) else ():
+    if entries.by_queue.get(name):
+        return concerned
+    for syntax, pattern in definition.inlets:
         concerned += entries.overlapping(translated(pattern, syntax, topology.syntax))
     return concerned
 
@@ -387,7 +389,9 @@ class _Mirrors:
         self._entries = entries
         self._declared = {(record.cluster, record.name) for record in records}
         self._links_into: dict[str, list[tuple[str, Link]]] = defaultdict(list)
-        for link in topology.links if not topology.syntax_facts.has_levels else ():
+        if topology.syntax_facts.has_levels:
+            return
+        for link in topology.links:
             tail, head = entries.names_of((link.tail, link.head))
             self._links_into[head].append((tail, link))
             if not link.one_way:

@@ -100,7 +100,9 @@ def _configs(version: OpenedTopology) -> dict[tuple[str, str], Config]:
     configs: dict[tuple[str, str], Config] = {}
     stated = version.topology.topic_configs
     for entry in version.topology.entries:
-        for broker in () if entry.is_filter else entry.publishers or (EVERYWHERE,):
+        if entry.is_filter:
+            continue
+        for broker in entry.publishers or (EVERYWHERE,):
             cluster = "" if broker == EVERYWHERE else version.brokers[broker]
             configs[cluster, entry.filter] = {} if stated is None else stated.of(entry.filter, broker)
     published = {name for cluster, name in configs if cluster}

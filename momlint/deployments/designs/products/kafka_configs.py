@@ -130,7 +130,9 @@ def _undeclared(sides: Sides, cluster: Cluster, name: str, values: list[ConfigVa
 
 def _undeployed(sides: Sides, configs: TopicConfigs, names: Collection[str]) -> Iterator[Difference]:
     """Yield the entries without clients whose topic is not among the `names` of all clusters."""
-    for entry in sides.topology.definitions if sides.is_complete else ():
+    if not sides.is_complete:
+        return
+    for entry in sides.topology.definitions:
         if entry.config and entry.filter in configs.names and entry.filter not in names:
             yield _missing(entry.place.below("config").key, entry.filter)
 

@@ -358,8 +358,10 @@ class Mistakes:
         if number := self.split_number(path):
             return f"write `{number}` without a thousands separator, because a comma ends a value in braces"
         mapping = self.node_at(path[:-1])
+        if not isinstance(mapping, MappingNode):
+            return ""
         earlier = None
-        for key, value in mapping.pairs() if isinstance(mapping, MappingNode) else ():
+        for key, value in mapping.pairs():
             if not isinstance(value, ScalarNode) or value.text:
                 is_unquoted = isinstance(value, ScalarNode) and value.plain
                 earlier = key if is_unquoted and (key.text in NOTE_KEYS or path[-2:-1] == ("config",)) else None

@@ -160,11 +160,12 @@ class ManagedClusters:
         stated_name, scope = (_text(_argument(module, instance, path)) for path in (facts.name, facts.scope))
         ids = {_text(attribute_of(instance[name], instance.block.at)) for name in facts.ids}
         folder, is_created = instance.scope.run.folder, instance.block.type == "resource"
-        for cluster in () if is_created else self._clusters:
-            is_same = (stated_name and cluster.name == stated_name) or not cluster.ids.isdisjoint(ids)
-            if cluster.provider == provider and cluster.scope == scope and is_same:
-                cluster.ids |= ids
-                return cluster
+        if not is_created:
+            for cluster in self._clusters:
+                is_same = (stated_name and cluster.name == stated_name) or not cluster.ids.isdisjoint(ids)
+                if cluster.provider == provider and cluster.scope == scope and is_same:
+                    cluster.ids |= ids
+                    return cluster
         name = scalar_at(resource.attributes, facts.name)
         if name is None or not name.value or unknown_names(name.value):
             fallback = instance.name if is_created else _name_in(resource.attributes.known("id"))

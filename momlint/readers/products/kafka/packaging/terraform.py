@@ -71,7 +71,9 @@ def setups_of(modules: Sequence[Module], _records: Sequence[ResourceInstance]) -
                     if by_alias[alias] is setup:
                         others.append(setup)
                 by_alias[alias].requests.append(request)
-    for module in modules if by_alias else ():
+    if not by_alias:
+        return [*others, *managed.setups()]
+    for module in modules:
         for call in module.missing_calls(_PROVIDER):
             for setup in by_alias.values():
                 setup.requests.append(unknown_topic(call.at))
