@@ -24,7 +24,6 @@ UNEDITED = ("kafka-options", "rabbitmq-profile", "web-environment", "worker-envi
     [("spring", spring, range(4)), ("dotnet", dotnet, range(6, 10))],
     ids=["spring", "dotnet"],
 )
-@pytest.mark.sample(1)
 def test_an_edit_gives_no_false_error(product: str, oracle: ModuleType, seeds: range) -> None:
     unedited = [deployment for deployment in working(product) if deployment.base in UNEDITED]
     deployments = [*unedited, *map(oracle.deployment, seeds)]

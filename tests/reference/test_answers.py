@@ -16,7 +16,6 @@ pytestmark = pytest.mark.slow
 
 
 @pytest.mark.parametrize("kind", KINDS)
-@pytest.mark.sample(1)
 def test_the_answers_agree_with_the_reference(kind):
     seen = Counter()
     # In the bridged files 419 and 587, a broker needs its own messages back under a new name.

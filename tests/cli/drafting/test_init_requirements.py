@@ -19,6 +19,7 @@ from tests.support.verdicts import proved_routes
 OTHER_EXAMPLES = {
     *("clients", "fifty-brokers", "first", "own-rules", "real-networks", "relayed", "ring", "simulation", "sites"),
     *("six-brokers", "three-brokers", "triangle", "estates", "designs", "service-levels", "registry"),
+    "topic-policy",
 }
 
 

@@ -10,7 +10,6 @@ pytestmark = pytest.mark.slow
 
 
 @pytest.mark.parametrize("product", PRODUCTS)
-@pytest.mark.sample(2)
 def test_the_files_of_a_starter_are_confirmed(product, tmp_path):
     assert round_trip(starter(product), tmp_path)[:2] == ("confirmed", ())
 
