@@ -148,7 +148,7 @@ LINK: dict[str, Any] = {"cost": "", "cost_back": "", "latency_ms": "", "latency_
         (
             "b--c",
             {"name": "", "from": "b", "to": "c", "latency_ms": "3", "cost": "1", "cost_back": "4", "one_way": True},
-            [("  - between: [b, c]\n", "  - from: b\n    to: c\n"), ("    cost: {b->c: 1, c->b: 4}\n", "")],
+            [("  - between: [b, c]\n", "  - from: b\n    to: c\n"), ("cost: {b->c: 1, c->b: 4}", "cost: 1")],
         ),
         (
             "b--c",
