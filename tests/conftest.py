@@ -90,10 +90,11 @@ def pytest_terminal_summary(terminalreporter, config):
 
 
 def _start_rank(item: pytest.Function) -> int:
-    """Rank the lengthy tests first, and then the long chain of Spark's. The stage release must not end with them."""
+    """Rank the lengthy tests first, and then the long groups of trials and of Spark. A run must not end with them."""
     if item.get_closest_marker("lengthy"):
         return 0
-    return 1 if item.get_closest_marker("release") and _group_of(item) == "spark" else 2
+    has_long_group = "trials" in item.fixturenames or _group_of(item) == "spark"
+    return 1 if item.get_closest_marker("release") and has_long_group else 2
 
 
 def _group_of(item: pytest.Function) -> str:
