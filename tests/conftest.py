@@ -90,11 +90,14 @@ def pytest_terminal_summary(terminalreporter, config):
 
 
 def _start_rank(item: pytest.Function) -> int:
-    """Rank the lengthy tests first, and then the long groups of trials and of Spark. A run must not end with them."""
+    """Order the stage release, which must not end with a long group. Spark must not compete with many brokers."""
     if item.get_closest_marker("lengthy"):
         return 0
-    has_long_group = "trials" in item.fixturenames or _group_of(item) == "spark"
-    return 1 if item.get_closest_marker("release") and has_long_group else 2
+    if not item.get_closest_marker("release"):
+        return 4
+    if item.nodeid.startswith("tests/brokers/"):
+        return 1 if "trials" in item.fixturenames else 2
+    return 3 if _group_of(item) == "spark" else 4
 
 
 def _group_of(item: pytest.Function) -> str:

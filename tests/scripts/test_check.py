@@ -44,7 +44,7 @@ def check(tmp_path):
 
 
 def results_of(ran):
-    return dict(re.findall(r"stage: +\d+ s  (\S+) (\w+)", ran.stdout.partition("Summary:")[2]))
+    return dict(re.findall(r"stage: +\d+ s  (\w+) (\w+)", ran.stdout.partition("Summary:")[2]))
 
 
 @pytest.mark.parametrize(
@@ -53,8 +53,7 @@ def results_of(ran):
         ([], ["static", "fast", "spark"]),
         (["static"], ["static"]),
         (["--slow"], ["static", "fast", "slow", "brokers"]),
-        (["release"], ["release-brokers", "release-others"]),
-        (["--all"], ["static", "fast", "slow", "brokers", "release-brokers", "release-others"]),
+        (["--all"], ["static", "fast", "slow", "brokers", "release"]),
     ],
 )
 def test_an_option_selects_its_stages(check, arguments, stages):
@@ -72,7 +71,7 @@ def test_a_failed_stage_fails_the_run_but_stops_no_other(check, failing, stage):
     assert results_of(ran) == dict.fromkeys(["static", "fast", "slow", "brokers"], "passed") | {stage: "FAILED"}
 
 
-@pytest.mark.parametrize("stage", ["fast", "slow", "brokers", "release-brokers", "release-others"])
+@pytest.mark.parametrize("stage", ["fast", "slow", "brokers", "release"])
 def test_a_stage_runs_alone_and_passes_its_arguments_to_pytest(check, stage):
     ran = check(stage, "--lf", "tests/checking")
     (command,) = re.findall(r"(?m)^pytest .*", ran.stdout)
@@ -80,7 +79,7 @@ def test_a_stage_runs_alone_and_passes_its_arguments_to_pytest(check, stage):
     assert results_of(ran) == {stage: "passed"}
 
 
-@pytest.mark.parametrize("arguments", [["quick"], ["--slow", "--lf"], ["release", "--lf"]])
+@pytest.mark.parametrize("arguments", [["quick"], ["--slow", "--lf"]])
 def test_a_wrong_argument_runs_nothing(check, arguments):
     ran = check(*arguments)
     assert (ran.returncode, ran.stdout) == (2, "")
