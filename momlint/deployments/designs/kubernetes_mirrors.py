@@ -9,14 +9,15 @@ A folder that ``render`` has written has all users and all listeners, so there a
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Sequence
 from functools import cached_property
+from itertools import combinations
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.base.phrasing import listed, phrase
 from momlint.deployments.claims import is_local_name
 from momlint.deployments.designs.context import DIFFERS, Difference, Sides
-from momlint.deployments.mirror_routes import MirrorRoutes, connected_ends
+from momlint.deployments.mirror_routes import MirrorHop, MirrorRoutes, connected_ends
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.model.network.applications import as_client, link_sessions
 from momlint.model.network.clusters import location_of
@@ -28,10 +29,11 @@ from momlint.readers.products.kafka.model.servers import KafkaServer
 from momlint.readers.products.kafka.packaging.strimzi_fields import CLIENTS_AUTHORITY, CLUSTER_AUTHORITY
 
 if TYPE_CHECKING:
-    from momlint.model.facts.stores import Location
+    from momlint.model.facts.stores import Cluster, Location, Pin
     from momlint.model.network.addresses import Address
     from momlint.model.network.applications import ClientSession
     from momlint.model.network.broker import Broker
+    from momlint.prove.bridged.stores.routes import RouteEnds
 
 
 class _DesignedCluster(NamedTuple):
@@ -207,27 +209,50 @@ class MirrorComparison:
         tolerated = filter(None, (topic.tolerate or topology.tolerate for topic in topology.topics))
         if all(tolerate.domain_counts.get("zones", 0) < len(zones) for tolerate in tolerated):
             return
-        stopped = {id_ for id_, (own, _) in self._worker_zones.items() if {*own} <= {*zones}}
-        lost = self._brokers_within(zones)
         for route in self._routes.required:
-            if route.tolerate is None or route.tolerate.domain_counts.get("zones", 0) < len(zones):
+            most = 0 if route.tolerate is None else route.tolerate.domain_counts.get("zones", 0)
+            if most < len(zones):
                 continue
-            # The proof already covers a cluster that is lost with those zones, and so the flows at that cluster.
-            hops = [hop for hop in self._routes.hops(route) if lost.isdisjoint((hop.tail, hop.head))]
-            own = [hop for hop in hops if hop.mirror == mirror.id]
-            others = [hop for hop in hops if hop.mirror not in stopped]
-            if own and connected_ends(route, others) < connected_ends(route, [*others, *own]):
-                name, topic = self._sides.name(own[0].head), route.requirement.topic
+            hops = self._routes.hops(route)
+            own = next((hop for hop in hops if hop.mirror == mirror.id), None)
+            if own and any(self._needs(route, hops, mirror, lost) for lost in self._losses(hops, zones, most)):
+                name, topic = self._sides.name(own.head), route.requirement.topic
                 message = phrase("design-confined-workers", name=name, zones=listed(zones), topic=topic.filter)
                 advice = "let the workers run in more zones than the topic may lose"
                 yield self._difference(location, message, advice, name, topic.place.key)
                 return
 
+    def _losses(self, hops: Sequence[MirrorHop], zones: Collection[str], most: int) -> Iterator[frozenset[str]]:
+        """Yield `zones`, and then their supersets of at most `most` zones that may stop other paths too."""
+        yield frozenset(zones)
+        if len(zones) == most:
+            return
+        brokers = self._sides.topology.brokers
+        nodes = {brokers[end].id for hop in hops for end in (hop.tail, hop.head)}
+        mirrors = self._worker_zones.keys() & {hop.mirror for hop in hops}
+        pinned = {zone for id_ in mirrors for zone in self._worker_zones[id_][0]}
+        for cluster in self._sides.topology.clusters:
+            if not nodes.isdisjoint(cluster.nodes):
+                pinned.update(zone for pin in _zone_pins(cluster) for zone in pin.values)
+        for count in range(1, most - len(zones) + 1):
+            for further in combinations(sorted(pinned.difference(zones)), count):
+                yield frozenset((*zones, *further))
+
+    def _needs(self, route: RouteEnds, hops: Sequence[MirrorHop], mirror: Broker, zones: frozenset[str]) -> bool:
+        """Return whether a route would survive the loss of some zones only if a mirror ran elsewhere."""
+        stopped = {id_ for id_, (own, _) in self._worker_zones.items() if zones.issuperset(own)}
+        # The proof already covers a cluster that is lost with those zones, and so the flows at that cluster.
+        lost = self._brokers_within(zones)
+        left = [hop for hop in hops if lost.isdisjoint((hop.tail, hop.head))]
+        running = [hop for hop in left if hop.mirror not in stopped]
+        own = [hop for hop in left if hop.mirror == mirror.id]
+        return connected_ends(route, running) < connected_ends(route, [*running, *own])
+
     def _brokers_within(self, zones: Collection[str]) -> set[int]:
         """Return the brokers whose clusters have all their pods in some zones."""
         nodes: set[str] = set()
         for cluster in self._sides.topology.clusters:
-            pins = [pin for pin in cluster.placement.pins if pin.domain == "zone"] if cluster.placement else []
+            pins = _zone_pins(cluster)
             pinned = {member for pin in pins if pin.values and {*pin.values} <= {*zones} for member in pin.members}
             if pinned and len(pinned) >= len(cluster.members):
                 nodes.update(cluster.nodes)
@@ -240,3 +265,7 @@ class MirrorComparison:
             DIFFERS, place, message, advice, related=related, label="differs from the design", data={"broker": name}
         )
         return Difference(draft, keys=(("mirror", self._sides.source(place)),))
+
+
+def _zone_pins(cluster: Cluster) -> list[Pin]:
+    return [pin for pin in cluster.placement.pins if pin.domain == "zone"] if cluster.placement else []

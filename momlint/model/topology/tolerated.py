@@ -175,6 +175,11 @@ class Tolerate:
         return {key: count for key, count in counts.items() if count}
 
     @property
+    def most_zones(self) -> int:
+        """Return how many zones may fail at once, whether they are values of ``zone`` or those of Kubernetes."""
+        return max([self.zones, *(case.sites.most for case in self.alternatives if case.sites.noun == "zone")])
+
+    @property
     def has_failures(self) -> bool:
         """Return whether the requirement covers a failure scenario. A restart is not one."""
         return bool(self.links or self.brokers or self.groups)

@@ -23,7 +23,6 @@ from momlint.model.bridged.requirements import MirroredNames
 from momlint.model.facts import settings as facts
 from momlint.model.facts.kafka_topics import RETENTION
 from momlint.model.topology.covering import is_filter
-from momlint.model.topology.tolerated import Tolerate
 from momlint.model.written_files import KUSTOMIZATION, Values
 from momlint.plan.design import Design
 from momlint.plan.kafka.plan import Acl, flow_login, planned_acls
@@ -117,7 +116,8 @@ class _Printer:
         self._incoming: dict[str, list[PlannedFlow]] = defaultdict(list)
         for flow in plan.flows:
             self._incoming[flow.target.name].append(flow)
-        self._tolerate = design.topology.tolerate or Tolerate()
+        tolerates = filter(None, [design.topology.tolerate, *(topic.tolerate for topic in design.topology.topics)])
+        self._lost_zones = max((tolerate.most_zones for tolerate in tolerates), default=0)
         #: The files in the base of each site.
         self._bases: dict[str, list[str]] = defaultdict(list)
 
@@ -164,7 +164,7 @@ class _Printer:
         )
 
     def _pool(self, cluster: PlannedCluster, server: PlannedServer, per_zone: Counter[str | None]) -> _Pool:
-        """Return the pool of a server. Servers may share a machine only if the design survives their whole zone."""
+        """Return the pool of a server. A server that is alone in its zone needs no rule to keep it apart."""
         roles = {"broker": server.is_broker, "controller": server.is_controller}
         zone = names.zone_of(server)
         return _Pool(
@@ -172,7 +172,7 @@ class _Printer:
             self._numbers.node_id(cluster.name, server.host),
             [role for role, has_role in roles.items() if has_role],
             zone,
-            needs_own_machine=zone is None or (per_zone[zone] > 1 and not self._tolerate.zones),
+            needs_own_machine=zone is None or per_zone[zone] > 1,
         )
 
     def _topics(self, cluster: PlannedCluster) -> list[_Topic]:
@@ -205,7 +205,7 @@ class _Printer:
         tasks = names.short_digest(json.dumps([allowed, denied, flow.keeps_names]))
         workers = flow.workers
         if len(zones) > 1:
-            workers = min(max(2, self._tolerate.zones + 1), len(zones))
+            workers = min(max(2, self._lost_zones + 1), len(zones))
         source = _end(flow, flow.source, is_outer=names.crosses_sites(flow))
         target = _end(flow, flow.target, is_outer=False)
         text = self._add_file(

@@ -93,6 +93,14 @@ def test_a_mirror_runs_at_its_target_and_dials_the_outer_listener(run):
 
 
 @pytest.mark.slow
+def test_a_mirror_has_a_worker_left_after_the_loss_of_the_tolerated_zones(run):
+    design = edited(edited(TWO_SITES, "[a, b, c]", "[a, b, c, d, e]"), "replicas: 3", "replicas: 5")
+    written(run, design + "failures: {tolerate: {zones: 2}}\n")
+    workers = spec("KafkaMirrorMaker2", "east-to-west", "west")
+    assert (workers["replicas"], kept_apart_by(workers)) == (3, "topology.kubernetes.io/zone")
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize(("sources", "targets"), [(3, 1), (1, 3)])
 def test_a_mirror_keeps_its_offset_syncs_at_its_target(run, sources, targets):
     """A real mirror that started while its source restarted never created them there, and then stalled."""

@@ -3,6 +3,7 @@
 The expected values come from runs of Strimzi 1.4, and from its source and its list of Kafka versions.
 """
 
+import re
 from pathlib import Path
 
 import pytest
@@ -267,6 +268,37 @@ def test_a_written_folder_has_the_zones_of_its_design():
     for path in Path("deploy/base").glob("*/*st.yaml"):
         path.write_text(path.read_text().replace("values: [", "values: [other-"))
     assert codes(check()) == ["MOM855 error", "MOM855 error"]
+
+
+TWO_PATHS = """\
+momlint: 1
+routing: {product: kafka}
+brokers:
+  "{c}-{z}": {for_each: {c: [shop, relay, lake], z: [a, b, c, d, e]}, cluster: "{c}", zone: "{z}"}
+links:
+  - {from: shop, to: lake, kind: identity, topics: [orders]}
+  - {from: shop, to: relay, kind: identity, topics: [orders]}
+  - {from: relay, to: lake, kind: identity, topics: [orders]}
+topics:
+  orders: {publishers: [shop], subscribers: [lake], replicas: 5, duplicates: allow}
+failures: {tolerate: {zones: 2}}
+"""
+
+
+@pytest.mark.parametrize(
+    ("direct", "relayed", "errors"), [("a", "b", 2), ("a", "a, b", 2), ("a", "b, c", 0), ("a, b", "a, c", 0)]
+)
+def test_the_tolerated_zones_must_not_hold_a_mirror_of_each_path(direct, relayed, errors):
+    write({"topology.yaml": TWO_PATHS})
+    assert run("render", "topology.yaml", "--to", "strimzi", "-o", "deploy")[0] == 0
+    for name, zones in {"shop-to-lake": direct, "relay-to-lake": relayed}.items():
+        path = Path(f"deploy/base/production/mirrors/{name}.yaml")
+        text, count = re.subn(r"values: \[.*\]", f"values: [{zones}]", path.read_text())
+        assert count == 1
+        path.write_text(text)
+    report = check()
+    assert codes(report) == ["MOM855 error"] * errors
+    assert verdict(report).startswith("Proved") == (errors == 0)
 
 
 def test_a_retired_topic_does_not_make_durable_idle():
