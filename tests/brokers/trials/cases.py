@@ -1,4 +1,4 @@
-"""Runs several cheap trials side by side, because each spends most of its time waiting."""
+"""Runs several trials side by side, because each spends most of its time waiting."""
 
 from __future__ import annotations
 
@@ -21,6 +21,9 @@ from tests.brokers.trials.images import MOSQUITTO_SERVER, NATS_SERVER
 from tests.brokers.trials.project import Project
 from tests.brokers.trials.promises import Promises
 from tests.brokers.trials.trial import PRODUCTS, Fault, run_trial, write_files
+
+#: The costly trials among these also wait for their slots in ``capacity.py``.
+_AT_ONCE = 8
 
 
 class Edit(NamedTuple):
@@ -92,7 +95,6 @@ def side_by_side(
     request: pytest.FixtureRequest,
     cases: Mapping[str, Any],
     *programs: str,
-    at_once: int = 8,
     run: Callable[[Any, Path], object] = outcome,
 ) -> Iterator[dict[str, Future]]:
     """Start the cases that the selected tests of a module name in their parameter ``name``.
@@ -106,5 +108,5 @@ def side_by_side(
     folders = request.getfixturevalue("tmp_path_factory")
     items = [item for item in request.session.items if item.path == request.path]
     names = [item.callspec.params["name"] for item in items if request.fixturename in item.fixturenames]
-    with ProcessPoolExecutor(at_once, mp_context=multiprocessing.get_context("spawn")) as pool:
+    with ProcessPoolExecutor(_AT_ONCE, mp_context=multiprocessing.get_context("spawn")) as pool:
         yield {name: pool.submit(run, cases[name], folders.mktemp(name)) for name in names}

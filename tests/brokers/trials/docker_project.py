@@ -11,10 +11,10 @@ import socket
 import subprocess
 import sys
 from collections import Counter
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack
 from pathlib import Path
-from typing import Any
+from typing import Any, ClassVar
 
 from tests.brokers.edits.namespaces import Network, configure
 from tests.brokers.processes import program
@@ -33,8 +33,11 @@ _KILLED = str(128 + signal.SIGKILL)
 class DockerProject(RunningProject):
     """A project on an engine. Its containers and its volumes go when `stack` closes."""
 
+    # Kafka runs with its own timeouts here, and each call of a tool starts a JVM.
+    _SLOTS: ClassVar[Mapping[str, int]] = {"apache/kafka": 3, "rabbitmq": 2}
+
     def __init__(self, written: Path, folder: Path, stack: ExitStack) -> None:
-        super().__init__(written, folder)
+        super().__init__(written, folder, stack)
         self._stack = stack
         self._engine = stack.enter_context(running_engine())
         self._image_stack = stack.enter_context(ExitStack())

@@ -84,7 +84,7 @@ class Project(RunningProject):
     """A project in the sandbox, with the memory and the timeouts of a test."""
 
     def __init__(self, written: Path, folder: Path, stack: ExitStack) -> None:
-        super().__init__(written, folder)
+        super().__init__(written, folder, stack)
         self._define(self._keys)
         networks = frozenset().union(*(service.networks for service in self.services.values()))
         clients = Service(CLIENTS, "", (), {}, {FOLDER: "."}, frozenset([CLIENTS]), networks, FOLDER)

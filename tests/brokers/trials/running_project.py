@@ -11,9 +11,10 @@ import subprocess
 import time
 from abc import ABC, abstractmethod
 from collections import Counter
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from contextlib import ExitStack
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any, ClassVar, NamedTuple
 
 from momlint.plan.design import OPERATOR, Login
 from momlint.tools.compose.project import Certificate
@@ -21,6 +22,7 @@ from momlint.tools.compose.secret_files import Authority, new_authority
 from tests.brokers.edits.namespaces import Network
 from tests.brokers.edits.unloaded_clock import UnloadedClock
 from tests.brokers.processes import program
+from tests.brokers.trials.capacity import reserved
 from tests.brokers.trials.credentials import Credentials
 from tests.support.timing import HANG_SECONDS
 
@@ -74,13 +76,17 @@ class RunningProject(ABC):
     services: Collection[str]
     #: How often each service has started.
     launches: Counter[str]
+    #: The slots of the machine that a server fills, by its image.
+    _SLOTS: ClassVar[Mapping[str, int]] = {"apache/kafka": 1, "rabbitmq": 2}
 
-    def __init__(self, written: Path, folder: Path) -> None:
+    def __init__(self, written: Path, folder: Path, stack: ExitStack) -> None:
         self._folder = folder.resolve()
         self._files = self._folder / "project"
         self._copied: set[Path] = set()
         self._copy(written)
         self._keys = resolved_services(self._files)
+        images = (self._keys[name]["image"].partition(":")[0] for name in self._keys.keys() - {*self.jobs()})
+        stack.enter_context(reserved(sum(self._SLOTS.get(image, 0) for image in images)))
         self._clock = UnloadedClock()
         #: How often `up` has killed each job.
         self.interruptions: Counter[str] = Counter()

@@ -92,7 +92,7 @@ for topic in ("config", "offset", "status"):
 @pytest.fixture(scope="module")
 def trials(request):
     cases = SOUND | {name: broken.case for name, broken in MISSING_SETTINGS.items()}
-    with side_by_side(request, cases, "javac", at_once=3) as started:
+    with side_by_side(request, cases, "javac") as started:
         yield started
 
 

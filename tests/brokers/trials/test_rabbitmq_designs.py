@@ -89,7 +89,7 @@ STOP_VIRTUAL_HOST = """
 @pytest.fixture(scope="module")
 def trials(request):
     cases = SOUND | {name: case for name, (case, _) in OMISSIONS.items()}
-    with side_by_side(request, cases, "rabbitmq-server", at_once=2) as started:
+    with side_by_side(request, cases, "rabbitmq-server") as started:
         yield started
 
 

@@ -317,7 +317,7 @@ def trials(request):
         name: Case(yaml.safe_load(own.proved), own.edits, every=own.every, client_kind=own.client_kind)
         for name, own in DESIGNS.items()
     }
-    with side_by_side(request, cases, "rabbitmq-server", "javac", at_once=3) as started:
+    with side_by_side(request, cases, "rabbitmq-server", "javac") as started:
         yield started
 
 
