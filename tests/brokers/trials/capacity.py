@@ -15,9 +15,9 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 #: An idle Kafka server with the timeouts of a test fills one slot.
-SLOTS = 8 * (os.cpu_count() or 1)
+SLOTS = 12 * (os.cpu_count() or 1)
 #: The largest project leaves room for a small one.
-_MOST = SLOTS * 3 // 4
+_MOST = SLOTS * 2 // 3
 _POLL_SECONDS = 1
 
 
