@@ -54,15 +54,24 @@ case $UID:$1 in
 esac
 exec "$@"
 """
-#: An earlier JDK than the image's does not know all its options.
+#: An earlier JDK than the image's does not know all its options. It creates an archive of classes only on request.
 _KAFKA_RUN_CLASS = """\
 #!/bin/sh
+options=${{KAFKA_JVM_PERFORMANCE_OPTS:--XX:+UseG1GC}}
+archive=$(echo "$options" | sed -n 's/.*+AutoCreateSharedArchive -XX:SharedArchiveFile=\\([^ ]*\\).*/\\1/p')
+if [ -n "$archive" ] && [ ! -e "$archive" ]; then
+  options=$(echo "$options" | sed 's/-XX:+AutoCreateSharedArchive -XX:SharedArchiveFile/-XX:ArchiveClassesAtExit/')
+fi
 exec {java} -XX:+IgnoreUnrecognizedVMOptions ${{KAFKA_HEAP_OPTS:--Xmx256M}} \\
-  ${{KAFKA_JVM_PERFORMANCE_OPTS:--XX:+UseG1GC}} ${{KAFKA_JMX_OPTS:--Dcom.sun.management.jmxremote=true}} \\
+  $options ${{KAFKA_JMX_OPTS:--Dcom.sun.management.jmxremote=true}} \\
   "-Dlog4j2.configurationFile=/opt/kafka/config/${{LOG_FILE:-tools-log4j2}}.yaml" -cp "{jars}/*" "$@"
 """
-#: The image shortens the start of a server with archives of its classes. Here the server omits the second compiler.
-_KAFKA_SERVER_OPTIONS = "export KAFKA_JVM_PERFORMANCE_OPTS='-XX:TieredStopAtLevel=1 -XX:+UseSerialGC'"
+#: The image shortens the start of a server with archives of its classes. Here the server omits the second compiler,
+#: and does not verify its classes.
+_KAFKA_SERVER_OPTIONS = (
+    "export KAFKA_JVM_PERFORMANCE_OPTS='-XX:TieredStopAtLevel=1 -XX:CompileThresholdScaling=5 -XX:+UseSerialGC"
+    " -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote'"
+)
 _KAFKA_RUN = f"""\
 #!/bin/sh
 {_KAFKA_SERVER_OPTIONS}
@@ -225,6 +234,8 @@ def _rabbitmq() -> _StandIn:
             'ENTRYPOINT ["docker-entrypoint.sh"]',
             'CMD ["rabbitmq-server"]',
             f"ENV PATH={tools}:{erlang}:{_PATH} HOME=/var/lib/rabbitmq LANG=C.UTF-8 RUNNING_UNDER_SYSTEMD=true",
+            # An idle scheduler must not spin, because other trials need the processor.
+            'ENV ERL_ZFLAGS="+sbwt none +sbwtdcpu none +sbwtdio none"',
             "VOLUME /var/lib/rabbitmq",
         ],
         files={

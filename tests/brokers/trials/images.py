@@ -69,7 +69,7 @@ exit $status
 """
 #: How often a Kafka broker deletes the records that are older than their retention.
 RETENTION_CHECK_SECONDS = 5
-#: An idle server polls less often, and a busy machine causes fewer elections.
+#: An idle server has fewer threads and polls less often, and a busy machine causes fewer elections.
 _KAFKA_MEMORY_AND_TIMEOUTS = f"""\
 log.cleaner.dedupe.buffer.size=4000000
 log.retention.check.interval.ms={RETENTION_CHECK_SECONDS}000
@@ -81,6 +81,10 @@ controller.quorum.election.timeout.ms=4000
 controller.quorum.request.timeout.ms=8000
 broker.session.timeout.ms=20000
 initial.broker.registration.timeout.ms=900000
+num.io.threads=2
+num.network.threads=1
+background.threads=2
+group.coordinator.threads=1
 """
 #: The image formats its volume at each start, and goes on if that has been done. A first start needs only one JVM here.
 _KAFKA_RUN = """\

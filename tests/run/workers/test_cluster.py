@@ -95,8 +95,8 @@ def hanging_workers(folder: Path) -> list[str]:
 
 def test_a_standalone_cluster_gives_the_same_report(cluster: Cluster, many: Path, expected: str) -> None:
     ran = check(many, "--runner", "spark", "--spark", cluster.master)
+    assert ran.returncode == 1, ran.stderr
     assert ran.stdout == expected
-    assert ran.returncode == 1
     # Standard error holds only notes, and nothing from Java.
     choice, division, *_, shards, workers = notes = without_progress(ran.stderr).splitlines()
     assert all(note.startswith("momlint: note: ") for note in notes)
