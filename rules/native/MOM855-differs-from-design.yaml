@@ -29,8 +29,8 @@ why: >-
   lacks one of them, has a further one, or gives one other topics, standbys or settings. The rule also reports a
   topic, queue or stream that is missing or has other replicas, a line that contradicts a setting under `You must set`,
   pods that are pinned to a zone which their cluster lacks, and a mirror that dials an internal address of another site,
-  trusts the wrong authority or has workers in too few zones. The finding names the requirements that the difference
-  breaks. A folder of `momlint render` is compared with its design in the same way. If the design has
+  trusts the wrong authority, or has too few workers or too few zones for them. The finding names the requirements that
+  the difference breaks. A folder of `momlint render` is compared with its design in the same way. If the design has
   changed since then, one finding says to run `render` again.
 remedy: >-
   Correct the configuration, or the design if the deployment is right. Mark a link that is made at run time with

@@ -11,10 +11,10 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
 from functools import cached_property
-from itertools import combinations
+from itertools import combinations, product
 from typing import TYPE_CHECKING, NamedTuple
 
-from momlint.base.phrasing import listed, phrase
+from momlint.base.phrasing import counted, listed, phrase
 from momlint.deployments.claims import is_local_name
 from momlint.deployments.designs.context import DIFFERS, Difference, Sides
 from momlint.deployments.mirror_routes import MirrorHop, MirrorRoutes, connected_ends
@@ -34,6 +34,7 @@ if TYPE_CHECKING:
     from momlint.model.network.applications import ClientSession
     from momlint.model.network.broker import Broker
     from momlint.prove.bridged.stores.routes import RouteEnds
+    from momlint.readers.formats.model import Service
 
 
 class _DesignedCluster(NamedTuple):
@@ -41,6 +42,7 @@ class _DesignedCluster(NamedTuple):
 
     name: str
     sites: frozenset[str]
+    zones: frozenset[str]
     place: Place
 
 
@@ -55,6 +57,20 @@ class _MirrorEnd(NamedTuple):
     server: Broker
     #: The sites of the mirror, if the cluster is at another one.
     other_sites: frozenset[str]
+
+
+class _Workers(NamedTuple):
+    """The workers of a mirror stop if `least` of `zones` fail. The value at `location` decides that number."""
+
+    zones: tuple[str, ...]
+    least: int
+    location: Location
+    #: Whether the number of workers decides `least`. Otherwise the number of their zones does.
+    are_few: bool
+
+    def stop_without(self, zones: frozenset[str]) -> bool:
+        """Return whether the loss of some zones can stop every worker."""
+        return len(zones.intersection(self.zones)) >= self.least
 
 
 class MirrorComparison:
@@ -89,8 +105,9 @@ class MirrorComparison:
             members = sides.loaded.origins.members.get(name, ())
             entries = [member.entry for member in members] if members else [entry]
             sites = frozenset(each.site for each in entries if each and each.site)
+            zones = frozenset(each.zone for each in entries if each and each.zone)
             first = members[0].place if members else place
-            clusters[sides.topology.brokers[broker].id] = _DesignedCluster(name, sites, first)
+            clusters[sides.topology.brokers[broker].id] = _DesignedCluster(name, sites, zones, first)
         return clusters
 
     @cached_property
@@ -101,10 +118,13 @@ class MirrorComparison:
     def _users(self) -> dict[str, KafkaPrincipals]:
         return {server.id: KafkaPrincipals([server.settings_as(KafkaServer)]) for server in self._servers.values()}
 
+    def _targets_of(self, mirror: Broker) -> list[str]:
+        return [self._peers.name(mirror.id, route.remote.key) for route in mirror.routes]
+
     def _sites_of(self, mirror: Broker) -> frozenset[str]:
         """Return the sites of the clusters in a mirror's own overlay, or else those of its targets."""
         names = [name for name, server in self._servers.items() if server.project == mirror.project]
-        names = names or [self._peers.name(mirror.id, route.remote.key) for route in mirror.routes]
+        names = names or self._targets_of(mirror)
         return frozenset(site for name in names if name in self._clusters for site in self._clusters[name].sites)
 
     def _ends_of(self, mirror: Broker) -> list[_MirrorEnd]:
@@ -192,55 +212,72 @@ class MirrorComparison:
         return secrets | {secret.removesuffix(CLUSTER_AUTHORITY) + CLIENTS_AUTHORITY for secret in secrets}
 
     @cached_property
-    def _worker_zones(self) -> dict[str, tuple[tuple[str, ...], Location]]:
-        """Return `Service.worker_zones` by the id of each pinned mirror."""
-        services = ((mirror.id, own) for mirror in self._mirrors for own in self._sides.services_of([mirror.id]))
-        return {id_: own.worker_zones for id_, own in services if own.worker_zones}
+    def _workers(self) -> dict[str, _Workers]:
+        """Return the workers of each mirror that states their zones or their number, by its id."""
+        services = ((mirror, own) for mirror in self._mirrors for own in self._sides.services_of([mirror.id]))
+        return {mirror.id: workers for mirror, own in services if (workers := self._workers_of(mirror, own))}
+
+    def _workers_of(self, mirror: Broker, service: Service) -> _Workers | None:
+        """Return the workers of a mirror. Without a pin, each may run in any designed zone of its target."""
+        if service.worker_zones:
+            zones = service.worker_zones[0]
+        else:
+            targets = self._clusters.keys() & self._targets_of(mirror)
+            zones = tuple(sorted({zone for name in targets for zone in self._clusters[name].zones}))
+        if service.worker_count and service.worker_count[0] < len(zones):
+            return _Workers(zones, *service.worker_count, are_few=True)
+        return service.worker_zones and _Workers(zones, len(zones), service.worker_zones[1], are_few=False)
 
     @cached_property
     def _routes(self) -> MirrorRoutes:
         return MirrorRoutes(self._sides.topology, self._sides.joined.network)
 
     def _zone_difference(self, mirror: Broker) -> Iterator[Difference]:
-        """Yield a difference if a topic needs the mirror, and must survive the loss of all the zones of its workers."""
-        if mirror.id not in self._worker_zones:
+        """Yield a difference if a topic needs the mirror, and must survive a loss of zones that stops its workers."""
+        if mirror.id not in self._workers:
             return
-        topology, (zones, location) = self._sides.topology, self._worker_zones[mirror.id]
+        topology, workers = self._sides.topology, self._workers[mirror.id]
         tolerated = filter(None, (topic.tolerate or topology.tolerate for topic in topology.topics))
-        if all(tolerate.domain_counts.get("zones", 0) < len(zones) for tolerate in tolerated):
+        if all(tolerate.domain_counts.get("zones", 0) < workers.least for tolerate in tolerated):
             return
         for route in self._routes.required:
             most = 0 if route.tolerate is None else route.tolerate.domain_counts.get("zones", 0)
-            if most < len(zones):
+            if most < workers.least:
                 continue
             hops = self._routes.hops(route)
             own = next((hop for hop in hops if hop.mirror == mirror.id), None)
-            if own and any(self._needs(route, hops, mirror, lost) for lost in self._losses(hops, zones, most)):
+            if own and any(self._needs(route, hops, mirror, lost) for lost in self._losses(hops, workers, most)):
                 name, topic = self._sides.name(own.head), route.requirement.topic
-                message = phrase("design-confined-workers", name=name, zones=listed(zones), topic=topic.filter)
-                advice = "let the workers run in more zones than the topic may lose"
-                yield self._difference(location, message, advice, name, topic.place.key)
+                if workers.are_few:
+                    count = counted(workers.least, "worker")
+                    message = phrase("design-few-workers", name=name, workers=count, topic=topic.filter)
+                    advice = f"run at least {most + 1} workers, each in its own zone"
+                else:
+                    zones = listed(workers.zones)
+                    message = phrase("design-confined-workers", name=name, zones=zones, topic=topic.filter)
+                    advice = "let the workers run in more zones than the topic may lose"
+                yield self._difference(workers.location, message, advice, name, topic.place.key)
                 return
 
-    def _losses(self, hops: Sequence[MirrorHop], zones: Collection[str], most: int) -> Iterator[frozenset[str]]:
-        """Yield `zones`, and then their supersets of at most `most` zones that may stop other paths too."""
-        yield frozenset(zones)
-        if len(zones) == most:
+    def _losses(self, hops: Sequence[MirrorHop], workers: _Workers, most: int) -> Iterator[frozenset[str]]:
+        """Yield the smallest losses that stop `workers`, then those of up to `most` zones that may stop other paths."""
+        smallest = [frozenset(zones) for zones in combinations(workers.zones, workers.least)]
+        yield from smallest
+        if workers.least == most:
             return
         brokers = self._sides.topology.brokers
         nodes = {brokers[end].id for hop in hops for end in (hop.tail, hop.head)}
-        mirrors = self._worker_zones.keys() & {hop.mirror for hop in hops}
-        pinned = {zone for id_ in mirrors for zone in self._worker_zones[id_][0]}
+        mirrors = self._workers.keys() & {hop.mirror for hop in hops}
+        pinned = {zone for id_ in mirrors for zone in self._workers[id_].zones}
         for cluster in self._sides.topology.clusters:
             if not nodes.isdisjoint(cluster.nodes):
                 pinned.update(zone for pin in _zone_pins(cluster) for zone in pin.values)
-        for count in range(1, most - len(zones) + 1):
-            for further in combinations(sorted(pinned.difference(zones)), count):
-                yield frozenset((*zones, *further))
+        for count, zones in product(range(1, most - workers.least + 1), smallest):
+            yield from map(zones.union, combinations(sorted(pinned - zones), count))
 
     def _needs(self, route: RouteEnds, hops: Sequence[MirrorHop], mirror: Broker, zones: frozenset[str]) -> bool:
         """Return whether a route would survive the loss of some zones only if a mirror ran elsewhere."""
-        stopped = {id_ for id_, (own, _) in self._worker_zones.items() if zones.issuperset(own)}
+        stopped = {id_ for id_, workers in self._workers.items() if workers.stop_without(zones)}
         # The proof already covers a cluster that is lost with those zones, and so the flows at that cluster.
         lost = self._brokers_within(zones)
         left = [hop for hop in hops if lost.isdisjoint((hop.tail, hop.head))]

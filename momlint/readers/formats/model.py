@@ -125,6 +125,8 @@ class Service(Placement):
     link_switch: tuple[str, Span] | None = None
     #: The zones to which an operator pins the workers of a mirror, and the location of that choice.
     worker_zones: tuple[tuple[str, ...], tuple[str, Span]] | None = None
+    #: The number of those workers and its location, if nothing replaces a worker whose node is unreachable.
+    worker_count: tuple[int, tuple[str, Span]] | None = None
     #: The names of the Secrets that a mirror trusts, and the location of that choice, by each address that it dials.
     trusted_secrets: Mapping[str, tuple[tuple[str, ...], tuple[str, Span]]] = field(default_factory=dict)
     #: The location of the value that keeps its operator from applying its resource.

@@ -152,7 +152,8 @@ def _container(cluster: KubernetesCluster, pod: Pod, definition: Table) -> Start
     service = Service(pod.name, container, files, volumes=volumes.writable, replica_of=pod.replica_of)
     service.size_setting = pod.size_setting and pod.size_setting.location
     service.link_switch = pod.link_switch and pod.link_switch.location
-    service.worker_zones, service.trusted_secrets = pod.worker_zones, pod.trusted_secrets
+    service.worker_zones, service.worker_count = pod.worker_zones, pod.worker_count
+    service.trusted_secrets = pod.trusted_secrets
     service.paused_at = pod.paused_at and pod.paused_at.location
     service.injected = sorted(environment.injected)
     service.has_service_links = pod.spec.string("enableServiceLinks") != "false"

@@ -67,6 +67,10 @@ def workers_in(zones):
     return {"west/mirror.yaml": f"{WEST['west/mirror.yaml']}  template:{template}"}
 
 
+def one_worker(files):
+    return files | {"west/mirror.yaml": (WEST | files)["west/mirror.yaml"].replace("replicas: 2", "replicas: 1")}
+
+
 def annotated(file, name, annotation):
     return edited(
         file, f"metadata: {{name: {name}", f"metadata: {{annotations: {{strimzi.io/{annotation}}}, name: {name}"
@@ -104,6 +108,12 @@ RELAYED = NORTH | {
 }
 MISTAKES = {
     "workers in one zone": (ACROSS_ZONES | workers_in("west-a"), "MOM855 error", "west-a"),
+    "one worker": (one_worker(ACROSS_ZONES), "MOM855 error", "replicas: 1"),
+    "one worker for two zones": (
+        one_worker(ACROSS_ZONES | workers_in("west-a, west-b")),
+        "MOM855 error",
+        "replicas: 1",
+    ),
     "workers of a middle hop in one zone": (RELAYED | workers_in("west-a"), "MOM855 error", "west-a"),
     "authority of the target": (trusting("west-cluster-ca-cert"), "MOM855 error", "west-cluster"),
     "authority of the users": (trusting("east-clients-ca-cert"), "MOM855 error", "east-clients"),
@@ -176,6 +186,9 @@ INTERNAL = edited("west/mirror.yaml", OUTER, "east-kafka-bootstrap:9093")
 RIGHT = {
     "unedited": {},
     "workers in two zones": ACROSS_ZONES | workers_in("west-a, west-b"),
+    "two workers in any zone": ACROSS_ZONES,
+    "one worker if no zone may fail": one_worker(MIRRORED),
+    "one worker that no topic needs": one_worker({"topology.yaml": DESIGN + "failures: {tolerate: {zones: 1}}\n"}),
     "workers in one zone that may not fail": workers_in("west-a"),
     "workers of a middle hop in two zones": RELAYED | workers_in("west-a, west-b"),
     "renamed copy of the authority": trusting("source-authority"),
@@ -299,6 +312,38 @@ def test_the_tolerated_zones_must_not_hold_a_mirror_of_each_path(direct, relayed
     report = check()
     assert codes(report) == ["MOM855 error"] * errors
     assert verdict(report).startswith("Proved") == (errors == 0)
+
+
+@pytest.mark.parametrize(("direct", "relayed", "errors"), [(1, 1, 2), (2, 2, 2), (1, 3, 0), (3, 1, 0)])
+def test_one_path_needs_more_workers_than_the_tolerated_zones(direct, relayed, errors):
+    write({"topology.yaml": TWO_PATHS})
+    assert run("render", "topology.yaml", "--to", "strimzi", "-o", "deploy")[0] == 0
+    for name, workers in {"shop-to-lake": direct, "relay-to-lake": relayed}.items():
+        path = Path(f"deploy/base/production/mirrors/{name}.yaml")
+        assert "replicas: 3" in path.read_text()
+        path.write_text(path.read_text().replace("replicas: 3", f"replicas: {workers}"))
+    report = check()
+    assert codes(report) == ["MOM855 error"] * errors
+    assert verdict(report).startswith("Proved") == (errors == 0)
+
+
+def test_a_mirror_may_share_the_only_zone_of_a_relay():
+    """The loss of that zone stops the path in any case. The other path must survive it, and one further zone."""
+    brokers = '  "relay-{n}": {for_each: {n: [1, 2, 3, 4, 5]}, cluster: relay, zone: a}\nlinks:'
+    write({"topology.yaml": TWO_PATHS.replace("shop, relay, lake", "shop, lake").replace("links:", brokers)})
+    assert run("render", "topology.yaml", "--to", "strimzi", "-o", "deploy")[0] == 0
+    assert verdict(check()).startswith("Proved")
+    path = Path("deploy/base/production/mirrors/shop-to-lake.yaml")
+    path.write_text(re.sub(r"values: \[.*\]", "values: [b]", path.read_text()))
+    assert_one(check(), "MOM855 error", "[b]")
+
+
+def test_the_workers_beside_a_target_without_zones_stay_up_with_it():
+    write(
+        {"topology.yaml": TWO_PATHS.replace("shop, relay, lake", "shop, relay").replace("links:", "  lake: {}\nlinks:")}
+    )
+    assert run("render", "topology.yaml", "--to", "strimzi", "-o", "deploy")[0] == 0
+    assert verdict(check()).startswith("Proved")
 
 
 def test_a_retired_topic_does_not_make_durable_idle():

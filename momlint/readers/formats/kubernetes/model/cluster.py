@@ -159,6 +159,8 @@ class Pod:
     link_switch: Scalar | None = None
     #: See `Service.worker_zones`.
     worker_zones: tuple[tuple[str, ...], tuple[str, Span]] | None = None
+    #: See `Service.worker_count`.
+    worker_count: tuple[int, tuple[str, Span]] | None = None
     #: See `Service.trusted_secrets`.
     trusted_secrets: dict[str, tuple[tuple[str, ...], tuple[str, Span]]] = field(default_factory=dict)
     #: See `Service.paused_at`.

@@ -17,7 +17,7 @@ from momlint.readers.formats.containers import ApiRequest
 from momlint.readers.formats.kubernetes.admission.refusals import is_final, is_placeholder
 from momlint.readers.formats.kubernetes.admission.review import review_rules
 from momlint.readers.formats.kubernetes.model.cluster import KubernetesCluster, Pod
-from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, tables
+from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, number, tables
 from momlint.readers.formats.kubernetes.placement.affinity import pinned_zones
 from momlint.readers.products.catalogues.resources import resource_problems
 from momlint.readers.products.kafka.mirrors.connect import CLUSTER_LIMIT, WORKER_LIMIT
@@ -108,6 +108,10 @@ def _worker(resource: KubernetesObject, spec: Table) -> Pod:
         zones = pinned_zones(table_at(spec, "template", "pod"))
         if zones and is_final(resource) and not is_placeholder(zones.value):
             pod.worker_zones = tuple(zones.value.split(", ")), zones.location
+        # MirrorMaker 1 is a Deployment, which replaces a pod on an unreachable node. A StrimziPodSet does not.
+        replicas = spec.scalar("replicas") if resource.kind != "KafkaMirrorMaker" else None
+        if replicas and is_final(resource) and (count := number(replicas.value)):
+            pod.worker_count = count, replicas.location
     pod.paused_at = paused_by(resource)
     pod.environment[NAMESPACE] = resource.name.with_value(resource.namespace)
     return pod
