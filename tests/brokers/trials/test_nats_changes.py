@@ -54,4 +54,4 @@ def test_a_series_loses_and_repeats_no_message(name, tmp_path):
     assert [change.refusal for change in history.changes if change.refusal] == []
     outcome = run_series(history, most=0, interrupts=True)
     assert outcome.fault is None
-    assert all(start.waiting and not start.repeats for start in outcome.starts)
+    assert [start for start in outcome.starts if start.repeats or not start.waiting] == []
