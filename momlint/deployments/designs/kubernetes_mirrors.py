@@ -214,8 +214,12 @@ class MirrorComparison:
     @cached_property
     def _workers(self) -> dict[str, _Workers]:
         """Return the workers of each mirror that states their zones or their number, by its id."""
-        services = ((mirror, own) for mirror in self._mirrors for own in self._sides.services_of([mirror.id]))
-        return {mirror.id: workers for mirror, own in services if (workers := self._workers_of(mirror, own))}
+        by_mirror = {}
+        for mirror in self._mirrors:
+            for service in self._sides.services_of([mirror.id]):
+                if workers := self._workers_of(mirror, service):
+                    by_mirror[mirror.id] = workers
+        return by_mirror
 
     def _workers_of(self, mirror: Broker, service: Service) -> _Workers | None:
         """Return the workers of a mirror. Without a pin, each may run in any designed zone of its target."""
